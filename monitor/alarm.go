@@ -34,7 +34,7 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 	a.observedAt = s.Now
 	a.followRole(v.Monitor.Primary)
 
-	status := v.WithReport()
+	status := alarmView{new(v.WithReport())}
 	if status.Health == "" {
 		status.conclude()
 	}
@@ -82,7 +82,7 @@ func (a *alarms) saveIncident(s *snapshot.Snapshot) {
 }
 
 // nextMessage returns the message that is due, and notes it in the alarm.
-func (v *View) nextMessage(alarm *report.Alarm, concerns []concern) (m report.Message, due bool) {
+func (v alarmView) nextMessage(alarm *report.Alarm, concerns []concern) (m report.Message, due bool) {
 	i, reminds := alarm.News(), false
 	if i < 0 {
 		i, reminds = alarm.Reminder(v.TakenAt), true

@@ -43,8 +43,13 @@ type concern struct {
 	cause Diagnosis
 }
 
+// alarmView decides what in a diagnosed view deserves an alarm, and words that alarm. It only reads the view: the timers are in alarms.
+type alarmView struct{ *View }
+
+func (v alarmView) diagnoser() diagnoser { return diagnoser(v) }
+
 // listConcerns returns what keeps a concluded view from being OK.
-func (v *View) listConcerns() (out []concern) {
+func (v alarmView) listConcerns() (out []concern) {
 	if v.lacksWriter() {
 		return v.outageConcerns()
 	}
@@ -68,7 +73,7 @@ func (v *View) listConcerns() (out []concern) {
 	return out
 }
 
-func (v *View) outageConcerns() []concern {
+func (v alarmView) outageConcerns() []concern {
 	c := concern{report.Concern{Key: report.OutageKey, Grace: v.outageGrace()}, v.firstDiagnosis()}
 	if v.primaryStalls() {
 		return []concern{c}
@@ -76,16 +81,16 @@ func (v *View) outageConcerns() []concern {
 	return []concern{c, {report.Concern{Key: keyNoPrimary, Grace: c.Grace}, c.cause}}
 }
 
-func (v *View) primaryStalls() bool {
+func (v alarmView) primaryStalls() bool {
 	return v.Health == HealthCritical && v.Primary != nil && !v.Operations.Failed
 }
 
 // mayBeCutOff reports whether other monitors may have the primary that this monitor lacks.
-func (v *View) mayBeCutOff() bool {
+func (v alarmView) mayBeCutOff() bool {
 	return !v.Monitor.Primary || v.outage.primaryAlive || v.outageUnconfirmed()
 }
 
-func (v *View) firstDiagnosis() Diagnosis {
+func (v alarmView) firstDiagnosis() Diagnosis {
 	if len(v.Diagnoses) == 0 {
 		return Diagnosis{Happened: "The cluster is not healthy.", Action: "Run lockstepctl explain --verbose"}
 	}
@@ -93,24 +98,26 @@ func (v *View) firstDiagnosis() Diagnosis {
 }
 
 // lacksWriter also covers a primary that is down and does not count as failed yet.
-func (v *View) lacksWriter() bool {
+func (v alarmView) lacksWriter() bool {
 	downPrimary := func(s ServerView) bool { return v.isPrimary(&s) && slices.Contains(s.State, topology.LabelDown) }
 	return v.Health == HealthCritical || slices.ContainsFunc(v.Servers, downPrimary)
 }
 
-func (v *View) unprotected() bool { return v.Standby == nil && v.failoverBlocked() }
+func (v alarmView) unprotected() bool { return v.Standby == nil && v.failoverBlocked() }
 
 // inTransition reports whether the primary or the primary monitor is changing, so that the diagnoses are incomplete.
-func (v *View) inTransition() bool { return v.switchingOver() || v.Monitor.Role == election.Settling }
+func (v alarmView) inTransition() bool {
+	return v.switchingOver() || v.Monitor.Role == election.Settling
+}
 
-func (v *View) isOnlyBlocker(d Diagnosis) bool {
-	if s := v.server(d.Server); v.hasFault(d.Server, d.Code) || s != nil && v.diagnoseServer(s).Code == d.Code {
+func (v alarmView) isOnlyBlocker(d Diagnosis) bool {
+	if s := v.server(d.Server); v.hasFault(d.Server, d.Code) || s != nil && v.diagnoser().diagnoseServer(s).Code == d.Code {
 		return false
 	}
 	return slices.ContainsFunc(v.Readiness.Blockers, func(b readiness.Blocker) bool { return b.Code == d.Code && b.Server == d.Server })
 }
 
-func (v *View) concernOf(d Diagnosis) report.Concern {
+func (v alarmView) concernOf(d Diagnosis) report.Concern {
 	c := report.Concern{Key: concernKey(d.Code, d.Server), Grace: report.FaultGrace, Recurs: true}
 	switch s := v.server(d.Server); {
 	case report.Is(d.Code, report.NeverPlanned):
@@ -133,7 +140,7 @@ func (v *View) concernOf(d Diagnosis) report.Concern {
 }
 
 // isOut reports whether a server other than the primary does not work as a replica.
-func (v *View) isOut(s *ServerView) bool {
+func (v alarmView) isOut(s *ServerView) bool {
 	if v.isPrimary(s) {
 		return false
 	}
@@ -141,13 +148,13 @@ func (v *View) isOut(s *ServerView) bool {
 }
 
 // isTakenOut reports whether an operator or an operation has taken a server out of service until further notice.
-func (v *View) isTakenOut(s *ServerView) bool {
+func (v alarmView) isTakenOut(s *ServerView) bool {
 	rebuilding := replica.FromLabels(s.State).Has(replica.Rebuilding) && !v.hasFault(s.Name, codeRebuildUnfinished)
 	return rebuilding || slices.Contains(s.State, topology.LabelMaintenance)
 }
 
 // graceOf is how long a server may be out of service, if a failover does not need it.
-func (v *View) graceOf(s *ServerView) time.Duration {
+func (v alarmView) graceOf(s *ServerView) time.Duration {
 	switch {
 	case v.isTakenOut(s):
 		return report.HarmlessWorkGrace
@@ -160,31 +167,31 @@ func (v *View) graceOf(s *ServerView) time.Duration {
 func (s *ServerView) isBeingAdded() bool { return s.barred.Code == string(members.Joining) }
 
 // readinessConcern has the longer grace if planned work explains every blocker.
-func (v *View) readinessConcern(key string, blockers []readiness.Blocker) concern {
+func (v alarmView) readinessConcern(key string, blockers []readiness.Blocker) concern {
 	blocker, grace := blockers[0], report.WorkGrace
 	if i := slices.IndexFunc(blockers, v.isUnplanned); i >= 0 {
 		blocker, grace = blockers[i], report.FaultGrace
 	}
-	cause := v.diagnoseBlocker(blocker)
+	cause := v.diagnoser().diagnoseBlocker(blocker)
 	if i := slices.IndexFunc(v.Diagnoses, func(d Diagnosis) bool {
-		return FaultView{Code: d.Code, Server: d.Server}.restatedBy(blocker) || v.leadsTo(v.server(d.Server), blocker)
+		return FaultView{Code: d.Code, Server: d.Server}.restatedBy(blocker) || v.diagnoser().leadsTo(v.server(d.Server), blocker)
 	}); i >= 0 {
 		cause = v.Diagnoses[i]
 	}
 	return concern{report.Concern{Key: key, Grace: grace}, cause}
 }
 
-func (v *View) isUnplanned(b readiness.Blocker) bool {
+func (v alarmView) isUnplanned(b readiness.Blocker) bool {
 	if v.Operations.Paused != "" || report.Is(b.Code, report.Routine) || b.Code == readiness.CodeNotChecked {
 		return false
 	}
 	return !slices.ContainsFunc(v.Servers, func(s ServerView) bool {
-		return v.graceOf(&s) > report.FaultGrace && (b.Server == s.Name || v.leadsTo(&s, b))
+		return v.graceOf(&s) > report.FaultGrace && (b.Server == s.Name || v.diagnoser().leadsTo(&s, b))
 	})
 }
 
 // outageGrace is that of the event outage, or less if no failover will help a primary that blocks writes.
-func (v *View) outageGrace() time.Duration {
+func (v alarmView) outageGrace() time.Duration {
 	o := &v.Operations
 	gated := o.Paused != "" || o.Blocked != "" || v.Holder == HolderCannotFailOver
 	switch {
@@ -200,14 +207,14 @@ func (v *View) outageGrace() time.Duration {
 	return v.takeoverTime()
 }
 
-func (v *View) takeoverTime() time.Duration {
+func (v alarmView) takeoverTime() time.Duration {
 	t := v.Monitor.Timing
 	return report.TakeoverTime(t.FailoverWorstMS, t.SilentAfterMS, t.SettleMS)
 }
 
 // ownConcerns selects what a secondary has to report itself. overdue is set if the primary monitor's alarm is due and not stored,
 // and afterOutage if this monitor has yet to say what has become of an outage.
-func (v *View) ownConcerns(all []concern, overdue, afterOutage bool) (own []concern) {
+func (v alarmView) ownConcerns(all []concern, overdue, afterOutage bool) (own []concern) {
 	leaderless := v.Holder == HolderNone || v.Holder == HolderUnknown
 	for _, c := range all {
 		if isOutageKey(c.Key) && leaderless && overdue {
@@ -221,7 +228,7 @@ func (v *View) ownConcerns(all []concern, overdue, afterOutage bool) (own []conc
 }
 
 // escapesPrimaryMonitor reports whether only this monitor has a concern, such as the expiry of its own certificate.
-func (v *View) escapesPrimaryMonitor(c concern) bool {
+func (v alarmView) escapesPrimaryMonitor(c concern) bool {
 	d, r := c.cause, v.reported
 	switch {
 	case isOutageKey(c.Key):
@@ -234,7 +241,7 @@ func (v *View) escapesPrimaryMonitor(c concern) bool {
 	})
 }
 
-func (v *View) situationOf(concerns []concern) report.Situation {
+func (v alarmView) situationOf(concerns []concern) report.Situation {
 	s := report.Situation{Hides: v.hidesConcern}
 	for _, c := range concerns {
 		s.Concerns = append(s.Concerns, c.Concern)
@@ -243,7 +250,7 @@ func (v *View) situationOf(concerns []concern) report.Situation {
 }
 
 // hidesConcern reports whether the view would not list a concern even if it lasted.
-func (v *View) hidesConcern(key string) bool {
+func (v alarmView) hidesConcern(key string) bool {
 	if isOutageKey(key) {
 		return false
 	}

@@ -49,15 +49,16 @@ func (s *alarmScene) expect(d time.Duration, want ...string) (text string) {
 	s.t.Helper()
 	const step = 5 * time.Second
 	s.conclude()
-	concerns := s.listConcerns()
+	v := alarmView{&s.View}
+	concerns := v.listConcerns()
 	if !s.Monitor.Primary {
-		concerns = s.ownConcerns(concerns, false, s.alarm.Incident.Outage)
+		concerns = v.ownConcerns(concerns, false, s.alarm.Incident.Outage)
 	}
 	var got []string
 	for range d / step {
 		s.TakenAt = s.TakenAt.Add(step)
-		s.alarm.Observe(s.situationOf(concerns), step)
-		if m, due := s.nextMessage(&s.alarm, concerns); due && m.AllClear {
+		s.alarm.Observe(v.situationOf(concerns), step)
+		if m, due := v.nextMessage(&s.alarm, concerns); due && m.AllClear {
 			got = append(got, "all-clear")
 		} else if due {
 			got, text = append(got, strings.TrimSpace(m.Code+" "+m.Server)), m.Text

@@ -16,7 +16,7 @@ const maxDiagnoses = 8
 const workAdvice = "If this work is still going on, let it finish. Otherwise run lockstepctl explain, which names the next step."
 
 // alarmText has a headline, and a paragraph for each diagnosis, beginning with the cause.
-func (v *View) alarmText(cause Diagnosis, reminds bool) string {
+func (v alarmView) alarmText(cause Diagnosis, reminds bool) string {
 	paragraphs := []string{v.alarmHeadline()}
 	if v.hasFault("", codeTooFewServers) && v.Operations.Paused == "" { // it may have missed a pause just before the servers stopped
 		paragraphs = append(paragraphs, "If an operator has stopped the servers on purpose, as for a restore, do not start them.")
@@ -40,7 +40,7 @@ func (v *View) alarmText(cause Diagnosis, reminds bool) string {
 	return strings.Join(paragraphs, "\n\n")
 }
 
-func (v *View) pauseReminder() string {
+func (v alarmView) pauseReminder() string {
 	if v.Operations.Paused == "" {
 		return ""
 	}
@@ -48,12 +48,12 @@ func (v *View) pauseReminder() string {
 }
 
 // mayUndoWork reports whether a remedy could spoil planned work, of which the reader of an alarm may know nothing.
-func (v *View) mayUndoWork(d Diagnosis) bool {
+func (v alarmView) mayUndoWork(d Diagnosis) bool {
 	s := v.server(d.Server)
 	return v.Operations.Paused != "" || s != nil && v.isTakenOut(s) && !report.Is(d.Code, report.NeverPlanned)
 }
 
-func (v *View) alarmHeadline() string {
+func (v alarmView) alarmHeadline() string {
 	switch {
 	case v.lacksWriter() && v.mayBeCutOff():
 		return "The monitor " + v.Monitor.Name + " sees no working primary."
@@ -69,7 +69,7 @@ func (v *View) alarmHeadline() string {
 	return "The cluster needs attention."
 }
 
-func (v *View) allClearText(in report.Incident) string {
+func (v alarmView) allClearText(in report.Incident) string {
 	state := "It is a standby, and needs no primary."
 	if v.Primary != nil {
 		state = "The primary is " + v.Primary.Name + "."

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// viewBuilder makes the view of each tick.
+// viewBuilder makes the view of each tick. The view gets its health and its diagnoses later, each time that it is read: see View.at.
 type viewBuilder struct {
 	*parts
 	drains  *drains
@@ -104,17 +104,17 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	adviseOnDenials(v, s.Servers, b.servers)
 	findings := b.addFindings(v, s, primary)
 	v.Operations = b.operationsView(s)
-	v.Operations.Pending = v.pendingReason()
+	v.Operations.Pending = pendingReason(v)
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.env.Policy.ReplicationPassword), b.tooFew(s))...)
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
 	v.Faults = append(v.Faults, b.drains.traffic.Faults...)
-	v.addBrokenPaths(b.reach.daemons, s.Servers)
+	addBrokenPaths(v, b.reach.daemons, s.Servers)
 	b.assess(v, s)
 	b.addBacklog(v, s, primary)
 	v.Notes = append(v.Notes, b.cautions(s)...)
 	b.addStandby(v, s)
-	v.completeRemedies(b.leader.Adviser(s), findings)
+	completeRemedies(v, b.leader.Adviser(s), findings)
 	b.trackOutage(v, s)
 	v.lacksRebuildMethod = len(b.env.Policy.RebuildCommand) == 0 && b.env.Policy.RebuildUser == "" && !b.planner.CustomRebuild
 	return v
@@ -169,7 +169,7 @@ func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	if f, lingers := b.store.Pause.Lingering(s); lingers {
 		blockers = append(blockers, readiness.Blocker{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy})
 	}
-	v.addReadiness(readiness.Input{
+	addReadiness(v, readiness.Input{
 		Sight: sight, Voters: voters(s.Servers, s.Rows), ListStored: b.list.Version > 0, Monitors: blockers,
 		UnknownAcknowledgers: b.checks.Acks.UnknownClients(), LoginUnverified: b.checks.Logins.Unverified(),
 		Startups: b.store.Startups.Get(), EpochKept: sight.Primary >= 0 && b.store.Epoch.Kept(s.Servers, s.Servers[sight.Primary].Site),

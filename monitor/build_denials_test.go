@@ -74,5 +74,5 @@ func TestLoginThatEveryServerDeniesIsOneDiagnosis(t *testing.T) {
 	all := DiagnosesOf(v)
 	require.Len(t, all, 1)
 	require.Equal(t, "Let prepare finish", all[0].Action)
-	require.NotContains(t, v.noHolderRemedy(), "start")
+	require.NotContains(t, noHolderRemedy(&v), "start")
 }

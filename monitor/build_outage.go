@@ -13,8 +13,8 @@ import (
 // trackOutage completes a view that has just been built.
 func (b *viewBuilder) trackOutage(v *View, s *snapshot.Snapshot) {
 	now, verdict := b.env.Clock.Now(), b.failover.Verdict()
-	v.trackSwitchover(b.view.Load(), now, b.env.Policy.SwitchoverTimeout)
-	v.dateOutage(b.view.Load(), now, verdict.Since)
+	trackSwitchover(v, b.view.Load(), now, b.env.Policy.SwitchoverTimeout)
+	dateOutage(v, b.view.Load(), now, verdict.Since)
 	v.outage.primary, v.outage.primaryAlive = s.Primary.Current, verdict.Alive
 	if v.hasFault("", codeTooFewServers) { // without a majority there may be no current primary
 		v.outage.primary = b.lastPrimary(s)
@@ -28,7 +28,7 @@ func (b *viewBuilder) trackOutage(v *View, s *snapshot.Snapshot) {
 }
 
 // dateOutage carries the beginning of an outage from view to view. failedAt is zero unless the primary has failed.
-func (v *View) dateOutage(previous *View, now, failedAt time.Duration) {
+func dateOutage(v *View, previous *View, now, failedAt time.Duration) {
 	switch {
 	case HealthOf(*v) != HealthCritical && !v.gap.open: // if a switchover goes wrong, the outage includes its pause
 		v.outage = outageFacts{since: v.TakenAt.Add(v.deadline - now)}
@@ -42,10 +42,10 @@ func (v *View) dateOutage(previous *View, now, failedAt time.Duration) {
 }
 
 // trackSwitchover carries a switchover from view to view. limit is switchover_timeout.
-func (v *View) trackSwitchover(previous *View, now, limit time.Duration) {
+func trackSwitchover(v *View, previous *View, now, limit time.Duration) {
 	g, t := previous.gap, v.Monitor.Timing
 	tick := time.Duration(t.IntervalMS+t.TimeoutMS) * time.Millisecond
-	if from := v.switchingFrom(); from != "" {
+	if from := switchingFrom(v); from != "" {
 		g.from, g.seenAt = from, now
 	}
 	// The next primary may be published a tick after the switchover has ceased to show.
@@ -66,7 +66,7 @@ func (v *View) trackSwitchover(previous *View, now, limit time.Duration) {
 }
 
 // switchingFrom names the primary that a switchover of any monitor is replacing; "" for none.
-func (v *View) switchingFrom() string {
+func switchingFrom(v *View) string {
 	switch run := v.Operations.Running; {
 	case run != nil && run.Kind == operation.Switchover:
 		return run.From
@@ -85,7 +85,7 @@ func (b *viewBuilder) presentOutage(v *View, s *snapshot.Snapshot) runner.Outage
 	i := s.Index(b.lastPrimary(s))
 	serversAtFault := v.Primary != nil || v.hasFault("", codeTooFewServers) || i >= 0 && !s.Servers[i].Writable()
 	if hasServed := b.store.State().Primary != ""; hasServed && serversAtFault {
-		cause, _ := v.outageCause()
+		cause, _ := diagnoser{v}.outageCause()
 		o.Cause = cause.Happened
 	}
 	return o

@@ -62,7 +62,7 @@ func (d daemon) hosted(servers []topology.Server) (names []string) {
 
 // addBrokenPaths adds a fault for each server that a database host cannot reach. The path from any other host gets a note:
 // the cluster does not depend on it, and that daemon warns by itself.
-func (v *View) addBrokenPaths(daemons []daemon, servers []topology.Server) {
+func addBrokenPaths(v *View, daemons []daemon, servers []topology.Server) {
 	for to := range servers {
 		var fault, note brokenPaths
 		for _, d := range daemons {

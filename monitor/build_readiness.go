@@ -27,11 +27,11 @@ func notChecked(reason string) readiness.Blocker {
 
 // addReadiness completes a view with the verdict and the next primary. unchecked says why the background
 // checks have not all answered yet; "" if they have.
-func (v *View) addReadiness(in readiness.Input, gate failover.Gate, unchecked string) {
+func addReadiness(v *View, in readiness.Input, gate failover.Gate, unchecked string) {
 	gate.PauseTerms = v.Operations.Pause.Suffix()
-	in.Monitors = slices.Concat(v.holderBlockers(gate), gateBlockers(gate), in.Monitors)
+	in.Monitors = slices.Concat(holderBlockers(v, gate), gateBlockers(gate), in.Monitors)
 	for i := range in.Monitors {
-		in.Monitors[i].Remedy = v.unlessRestored(in.Monitors[i].Remedy)
+		in.Monitors[i].Remedy = unlessRestored(v, in.Monitors[i].Remedy)
 	}
 	if unchecked != "" {
 		in.Monitors = append(in.Monitors, notChecked(unchecked))
@@ -61,7 +61,7 @@ func refusalCode(f *operation.Forecast) string {
 
 // pendingReason says why a failed primary is not replaced. A secondary's own countdown would mislead if
 // the primary monitor will never act.
-func (v *View) pendingReason() string {
+func pendingReason(v *View) string {
 	if v.Operations.Failed && v.Monitor.Role == election.Secondary && v.Holder == HolderCannotFailOver {
 		return "the primary monitor " + v.holderName() + " has auto_failover off: run lockstepctl failover there"
 	}
@@ -71,12 +71,12 @@ func (v *View) pendingReason() string {
 	return v.Operations.Pending
 }
 
-func (v *View) holderBlockers(gate failover.Gate) []readiness.Blocker {
+func holderBlockers(v *View, gate failover.Gate) []readiness.Blocker {
 	holder := v.holderName()
 	one := func(code, text, remedy string) []readiness.Blocker {
 		return []readiness.Blocker{{Code: code, Text: text, Remedy: remedy}}
 	}
-	switch untrusted, blocking := v.untrustedLocks(); {
+	switch untrusted, blocking := untrustedLocks(v); {
 	case blocking:
 		return one(untrusted.Code, untrusted.Text, untrusted.Remedy)
 	case v.Holder == HolderUnknown:
@@ -90,12 +90,12 @@ func (v *View) holderBlockers(gate failover.Gate) []readiness.Blocker {
 		return one(readiness.CodeHolderUnable, "the primary monitor "+holder+" has auto_failover off",
 			"run a monitor with auto_failover = true, to which it hands over; or set that in "+holder)
 	case v.Holder == HolderNone:
-		return one(readiness.CodeNoHolder, "no monitor holds the majority of the locks", v.noHolderRemedy()+"; see docs/runbooks/majority-lost.md")
+		return one(readiness.CodeNoHolder, "no monitor holds the majority of the locks", noHolderRemedy(v)+"; see docs/runbooks/majority-lost.md")
 	}
 	return nil
 }
 
-func (v *View) noHolderRemedy() string {
+func noHolderRemedy(v *View) string {
 	switch t := v.Monitor.Majority; {
 	case v.deniedEverywhere():
 		return "let the monitor log in to the servers"

@@ -13,17 +13,17 @@ import (
 
 // completeRemedies adds to the manual steps of each fault and blocker the operation that the catalog offers and the planner accepts.
 // findings are the faults as their checks have reported them.
-func (v *View) completeRemedies(a act.Adviser, findings []snapshot.Fault) {
+func completeRemedies(v *View, a act.Adviser, findings []snapshot.Fault) {
 	for i, f := range v.Faults {
-		remedy, offered := a.Advise(v.withCases(f, findings))
+		remedy, offered := a.Advise(withCases(v, f, findings))
 		if offered && !report.Lookup(f.Code).IsCommand(remedy, f.Server) { // a diagnosis says where to run a single command
 			remedy += v.where()
 		}
 		v.Faults[i].Remedy = remedy
 	}
 	for i, b := range v.Readiness.Blockers {
-		problem := v.withCases(FaultView(b), findings)
-		if b.Server == "" && v.awaitsFailover() {
+		problem := withCases(v, FaultView(b), findings)
+		if b.Server == "" && awaitsFailover(v) {
 			problem.Case |= report.FailoverRefused
 		}
 		v.Readiness.Blockers[i].Remedy, _ = a.Advise(problem)
@@ -38,15 +38,15 @@ func (v *View) completeRemedies(a act.Adviser, findings []snapshot.Fault) {
 }
 
 // awaitsFailover reports whether the primary has failed, and a monitor could carry out a forced failover.
-func (v *View) awaitsFailover() bool { return v.Operations.Failed && v.Holder != HolderNone }
+func awaitsFailover(v *View) bool { return v.Operations.Failed && v.Holder != HolderNone }
 
 // withCases returns a problem with the circumstances that its check and the view know.
-func (v *View) withCases(f FaultView, findings []snapshot.Fault) snapshot.Fault {
+func withCases(v *View, f FaultView, findings []snapshot.Fault) snapshot.Fault {
 	problem := f.finding()
 	if i := slices.IndexFunc(findings, func(found snapshot.Fault) bool { return faultView(found) == f }); i >= 0 {
 		problem = findings[i]
 	}
-	if v.takesCommands() {
+	if takesCommands(v) {
 		problem.Case |= report.Commandable
 	}
 	if v.needsRebuild(f.Server) {
@@ -64,12 +64,12 @@ func faultView(f snapshot.Fault) FaultView {
 }
 
 // takesCommands reports whether there is a primary monitor that can run operations.
-func (v *View) takesCommands() bool {
+func takesCommands(v *View) bool {
 	return slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Primary && p.Operates })
 }
 
 // unlessRestored qualifies a remedy that leads to a failover. An operator may have removed the primary's transactions on purpose.
-func (v *View) unlessRestored(remedy string) string {
+func unlessRestored(v *View, remedy string) string {
 	primary := v.outdated()
 	if primary == "" {
 		return remedy

@@ -35,7 +35,7 @@ func (b *viewBuilder) addServers(v *View, s *snapshot.Snapshot, primary int, too
 			}
 		}
 		if !b.members.MayLag() {
-			v.addPeer(s.Rows[i], sv.Name)
+			addPeer(v, s.Rows[i], sv.Name)
 		}
 		v.Monitor.PrimaryLockHeld = v.Monitor.PrimaryLockHeld || s.Rows[i].PrimaryLock.State == locks.Self
 	}
@@ -43,7 +43,7 @@ func (b *viewBuilder) addServers(v *View, s *snapshot.Snapshot, primary int, too
 
 // addPeer reports a holder of the server lock that runs with other settings, or
 // that is no Lockstep monitor.
-func (v *View) addPeer(r locks.Row, server string) {
+func addPeer(v *View, r locks.Row, server string) {
 	if !r.ServerLock.Holder.Trusted {
 		return
 	}

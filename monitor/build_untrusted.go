@@ -23,7 +23,7 @@ func untrustedMajority(s *snapshot.Snapshot) bool {
 
 // untrustedLocks sums up the locks of untrusted accounts, if they keep the monitors from electing one of them or
 // from publishing the primary.
-func (v *View) untrustedLocks() (f FaultView, blocking bool) {
+func untrustedLocks(v *View) (f FaultView, blocking bool) {
 	elected := v.Monitor.Primary || slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Primary })
 	var texts, remedies []string
 	for _, s := range v.Servers {

@@ -34,7 +34,12 @@ func (d Diagnosis) String() string {
 }
 
 // DiagnosesOf computes View.Diagnoses. A client needs it only for the view of an older daemon, which lacks that field.
-func DiagnosesOf(v View) []Diagnosis {
+func DiagnosesOf(v View) []Diagnosis { return diagnoser{&v}.diagnose() }
+
+// diagnoser finds the root causes of what is wrong in a view, and words them. It only reads the view, and has no state.
+type diagnoser struct{ *View }
+
+func (v diagnoser) diagnose() []Diagnosis {
 	if v.Outage != nil { // the older daemon had facts for this text that its view lacks
 		return []Diagnosis{{Code: readiness.CodeOutage, Happened: v.sentence(v.Outage.Text), Means: "No server takes writes.",
 			Action: v.capital(cmp.Or(v.Outage.Remedy, "wait."))}}
@@ -63,7 +68,7 @@ func DiagnosesOf(v View) []Diagnosis {
 }
 
 // noticesLast keeps a certificate that has yet to be renewed from hiding a present problem for two weeks.
-func (v *View) noticesLast(all []Diagnosis) []Diagnosis {
+func (v diagnoser) noticesLast(all []Diagnosis) []Diagnosis {
 	var problems, notices []Diagnosis
 	for _, d := range all {
 		blocks := slices.ContainsFunc(v.Readiness.Blockers, FaultView{Code: d.Code, Server: d.Server}.restatedBy)
@@ -77,7 +82,7 @@ func (v *View) noticesLast(all []Diagnosis) []Diagnosis {
 }
 
 // obstaclesFirst moves what keeps clients from the primary to the front, because status shows only the first diagnosis.
-func (v *View) obstaclesFirst(all []Diagnosis) []Diagnosis {
+func (v diagnoser) obstaclesFirst(all []Diagnosis) []Diagnosis {
 	var obstacles, others []Diagnosis
 	for _, d := range all {
 		if v.Primary != nil && (FaultView{Code: d.Code, Server: d.Server}).obstructs(v.Primary.Name) {
@@ -94,7 +99,7 @@ func (f FaultView) restatedBy(b readiness.Blocker) bool {
 }
 
 // withPause adds the pause, unless a diagnosis mentions it.
-func (v *View) withPause(all []Diagnosis) []Diagnosis {
+func (v diagnoser) withPause(all []Diagnosis) []Diagnosis {
 	mentions := func(d Diagnosis) bool {
 		listsGates := v.Operations.Failed && report.IsGate(d.Code)
 		// A diagnosis that only leads to the command lacks the reason and the time limit.
@@ -110,7 +115,7 @@ func (v *View) withPause(all []Diagnosis) []Diagnosis {
 
 const resumeCommand = "lockstepctl resume"
 
-func (v *View) pauseText() string { return failover.PausedText + v.Operations.Pause.Suffix() }
+func (v diagnoser) pauseText() string { return failover.PausedText + v.Operations.Pause.Suffix() }
 
 const (
 	codeNoQuorum          = "no_quorum"
@@ -120,7 +125,7 @@ const (
 )
 
 // diagnoseFaults leaves out repetitions, consequences, and the faults that the outage's diagnosis has explained.
-func (v *View) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
+func (v diagnoser) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 	for _, f := range v.Faults {
 		if v.followsFromFault(f) || v.followsFromDenial(f) || slices.Contains(explained, f) {
 			continue
@@ -146,7 +151,7 @@ func (d Diagnosis) readsLike(other Diagnosis) bool {
 }
 
 // followsFromFault reports whether a fault is only a consequence of another one, or of the outage.
-func (v *View) followsFromFault(f FaultView) bool {
+func (v diagnoser) followsFromFault(f FaultView) bool {
 	if s := v.server(f.Server); s != nil && f.Code == topology.CodeNotReplicating {
 		cannotReceive := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IOError != "" })
 		cannotApply := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.SQLError != "" })
@@ -161,7 +166,7 @@ func (v *View) followsFromFault(f FaultView) bool {
 }
 
 // remedy gives a diagnosis the remedy of a fault.
-func (v *View) remedy(d *Diagnosis, f FaultView) {
+func (v diagnoser) remedy(d *Diagnosis, f FaultView) {
 	if row := report.Lookup(f.Code); row.IsCommand(f.Remedy, f.Server) {
 		v.command(d, row.Purpose, f.Remedy)
 		return
@@ -169,7 +174,7 @@ func (v *View) remedy(d *Diagnosis, f FaultView) {
 	d.Action = v.action(f.Code, f.Remedy)
 }
 
-func (v *View) diagnoseBlocker(b readiness.Blocker) Diagnosis {
+func (v diagnoser) diagnoseBlocker(b readiness.Blocker) Diagnosis {
 	d := Diagnosis{Code: b.Code, Server: b.Server, Happened: v.sentence(b.Text), Means: v.consequence(b)}
 	if report.IsGate(b.Code) { // any other row describes the fault with that code
 		d.Means = sentences(d.Means, report.Lookup(b.Code).Means)
@@ -179,7 +184,7 @@ func (v *View) diagnoseBlocker(b readiness.Blocker) Diagnosis {
 }
 
 // consequence says whether writes work, and whether a failover would. blockers are those that the problem causes.
-func (v *View) consequence(blockers ...readiness.Blocker) string {
+func (v diagnoser) consequence(blockers ...readiness.Blocker) string {
 	switch {
 	case v.critical():
 		return "This needs a repair too."
@@ -200,7 +205,7 @@ func (v *View) consequence(blockers ...readiness.Blocker) string {
 }
 
 // failoverOutlook describes a cluster that is not ready, as far as some blockers are to blame.
-func (v *View) failoverOutlook(blockers []readiness.Blocker) string {
+func (v diagnoser) failoverOutlook(blockers []readiness.Blocker) string {
 	primary := v.Primary.Name
 	switch {
 	case v.Readiness.State == readiness.Unknown, readiness.Blocked(blockers...).State == readiness.Unknown:
@@ -216,21 +221,21 @@ func (v *View) failoverOutlook(blockers []readiness.Blocker) string {
 }
 
 // command makes a lockstepctl command the remedy.
-func (v *View) command(d *Diagnosis, purpose, command string) {
+func (v diagnoser) command(d *Diagnosis, purpose, command string) {
 	d.Action, d.Command = v.capital(purpose)+v.where()+":", command
 }
 
 // action adds no full stop, because many remedies end with a command.
-func (v *View) action(code, remedy string) string {
+func (v diagnoser) action(code, remedy string) string {
 	return v.capital(cmp.Or(remedy, "look up "+code+" in docs/reference/codes.md"))
 }
 
-func (v *View) sentence(text string) string {
+func (v diagnoser) sentence(text string) string {
 	return v.capital(strings.TrimRight(text, ". ")) + "."
 }
 
 // capital capitalizes a text that begins with an ordinary word, and not with the name of a server, setting or program.
-func (v *View) capital(text string) string {
+func (v diagnoser) capital(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	word = strings.TrimRight(word, ",;:.")
 	ordinary := word != "" && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") == "" && !strings.HasPrefix(word, "lockstep")

@@ -9,7 +9,7 @@ import (
 
 // whyCommitsWait gives the diagnosis of waiting commits its root cause, which is on a replica, and prefers the cause that
 // is quickest to remove. It returns the replica's fault, if that is the cause.
-func (v *View) whyCommitsWait(d *Diagnosis) []FaultView {
+func (v diagnoser) whyCommitsWait(d *Diagnosis) []FaultView {
 	if slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.Source == d.Server && s.acknowledges() }) {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (s ServerView) howToReconnect() string {
 }
 
 // awaitedReplicas are the replicas of the primary that would acknowledge if they were connected.
-func (v *View) awaitedReplicas(primary string) []ServerView {
+func (v diagnoser) awaitedReplicas(primary string) []ServerView {
 	oneIsDown := slices.ContainsFunc(v.Servers, ServerView.silent)
 	return slices.DeleteFunc(slices.Clone(v.Servers), func(s ServerView) bool {
 		unusable := oneIsDown && v.needsRebuild(s.Name) // its rebuild may need the vote of the server that is down
@@ -61,7 +61,7 @@ func (v *View) awaitedReplicas(primary string) []ServerView {
 }
 
 // disconnection returns the fault of a replica that receives nothing, preferably one with a remedy.
-func (v *View) disconnection(replicas []ServerView) (cause FaultView, found bool) {
+func (v diagnoser) disconnection(replicas []ServerView) (cause FaultView, found bool) {
 	for _, s := range replicas {
 		receives := slices.ContainsFunc(s.Replication, func(r ReplicationView) bool { return r.IO == "Yes" })
 		for _, f := range v.faultsWith(topology.CodeNotReplicating) {
@@ -78,7 +78,7 @@ func (v *View) disconnection(replicas []ServerView) (cause FaultView, found bool
 }
 
 // nameConnectionError names both servers if the cause is a failing connection. The fault has only the source's address.
-func (v *View) nameConnectionError(d *Diagnosis, cause FaultView) {
+func (v diagnoser) nameConnectionError(d *Diagnosis, cause FaultView) {
 	link := v.server(cause.Server).failingChannel()
 	if link == nil {
 		return
@@ -94,7 +94,7 @@ func (v *View) nameConnectionError(d *Diagnosis, cause FaultView) {
 }
 
 // awaitsConnection reports whether the running operation has pointed a replica at its successor, and the connection fails.
-func (v *View) awaitsConnection(replica string) bool {
+func (v diagnoser) awaitsConnection(replica string) bool {
 	r, s := v.Operations.Running, v.server(replica)
 	return r != nil && r.To == s.Source && s.failingChannel() != nil
 }
@@ -114,7 +114,7 @@ func (s ServerView) failingChannel() *ReplicationView {
 
 // warnOfLastAcknowledger adds the risk to the first diagnosis of each server that could remove it. Such a server is a
 // warning already, and a fault of its own would raise an alarm in planned work.
-func (v *View) warnOfLastAcknowledger(all []Diagnosis) {
+func (v diagnoser) warnOfLastAcknowledger(all []Diagnosis) {
 	risk := v.supply.Risk()
 	for _, name := range slices.Concat(v.supply.Maintained, v.supply.Stopped) {
 		if i := slices.IndexFunc(all, func(d Diagnosis) bool { return d.Server == name }); i >= 0 && risk != "" {

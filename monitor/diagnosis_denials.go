@@ -9,7 +9,7 @@ import (
 )
 
 // denialOf returns a server's denial, or the one that has its remedy; the zero FaultView for none.
-func (v *View) denialOf(server string) FaultView {
+func (v diagnoser) denialOf(server string) FaultView {
 	denials := map[string]FaultView{}
 	for _, f := range v.faultsWith(codeDenied) {
 		denials[f.Server] = f
@@ -21,7 +21,7 @@ func (v *View) denialOf(server string) FaultView {
 }
 
 // followsFromDenial reports whether a fault repeats a denial, or comes from the lack of a second connection.
-func (v *View) followsFromDenial(f FaultView) bool {
+func (v diagnoser) followsFromDenial(f FaultView) bool {
 	switch f.Code {
 	case codeDenied:
 		return v.denialOf(f.Server).Server != f.Server
@@ -32,7 +32,7 @@ func (v *View) followsFromDenial(f FaultView) bool {
 }
 
 // denialByPrimary returns the denial that hides the last primary, or the source of a replica; the zero FaultView for none.
-func (v *View) denialByPrimary() FaultView {
+func (v diagnoser) denialByPrimary() FaultView {
 	for _, s := range v.Servers {
 		isSource := slices.ContainsFunc(v.Servers, func(r ServerView) bool { return r.Source == s.Name })
 		if s.Evidence == topology.AccessDenied.String() && (s.Name == v.outage.primary || v.outage.primary == "" && isSource) {
@@ -43,7 +43,7 @@ func (v *View) denialByPrimary() FaultView {
 }
 
 // lockedOut is the cause of an outage if every server denies the monitor's login. It returns no faults otherwise.
-func (v *View) lockedOut() (Diagnosis, []FaultView) {
+func (v diagnoser) lockedOut() (Diagnosis, []FaultView) {
 	denials := v.faultsWith(codeDenied)
 	if len(denials) == 0 || !v.deniedEverywhere() {
 		return Diagnosis{}, nil

@@ -11,7 +11,7 @@ import (
 
 // lostMajority names the servers that do not answer, the primary first. Unless the primary is among them, a fault
 // that keeps the monitor out of a running server is the cause.
-func (v *View) lostMajority(tooFew FaultView) (Diagnosis, []FaultView) {
+func (v diagnoser) lostMajority(tooFew FaultView) (Diagnosis, []FaultView) {
 	t := v.Monitor.Majority
 	d := Diagnosis{Code: tooFew.Code, Action: v.capital(tooFew.Remedy),
 		Means: fmt.Sprintf("This monitor reaches %d of %d votes, and a majority needs %d. "+
@@ -44,7 +44,7 @@ func (v *View) lostMajority(tooFew FaultView) (Diagnosis, []FaultView) {
 }
 
 // silenceOf is a sentence on some silent servers; "" for none.
-func (v *View) silenceOf(servers []string) string {
+func (v diagnoser) silenceOf(servers []string) string {
 	switch len(servers) {
 	case 0:
 		return ""

@@ -20,11 +20,11 @@ func OutageOf(v View) *OutageView {
 	if !v.critical() || v.Primary == nil && v.Health == HealthWarning {
 		return nil
 	}
-	d, _ := v.diagnoseOutage()
-	return v.outageView(d)
+	d, _ := diagnoser{&v}.diagnoseOutage()
+	return diagnoser{&v}.outageView(d)
 }
 
-func (v *View) outageView(d Diagnosis) *OutageView {
+func (v diagnoser) outageView(d Diagnosis) *OutageView {
 	o := &OutageView{Text: d.String(), Since: v.outageBegan(), Unconfirmed: v.outageUnconfirmed()}
 	switch {
 	case d.Command != "":
@@ -35,7 +35,7 @@ func (v *View) outageView(d Diagnosis) *OutageView {
 	return o
 }
 
-func (v *View) outageBegan() time.Time {
+func (v diagnoser) outageBegan() time.Time {
 	if v.Primary != nil && v.outageReported() && !v.outage.ongoing { // the report has no time
 		return time.Time{}
 	}
@@ -46,7 +46,7 @@ func (v *View) outageBegan() time.Time {
 }
 
 // diagnoseOutage names the root cause of an outage, and returns the faults that it has explained.
-func (v *View) diagnoseOutage() (Diagnosis, []FaultView) {
+func (v diagnoser) diagnoseOutage() (Diagnosis, []FaultView) {
 	d, explained := v.outageCause()
 	effect := "Applications have no primary"
 	if v.Primary != nil {
@@ -65,7 +65,7 @@ func (v *View) diagnoseOutage() (Diagnosis, []FaultView) {
 	return d, explained
 }
 
-func (v *View) outageCause() (d Diagnosis, explained []FaultView) {
+func (v diagnoser) outageCause() (d Diagnosis, explained []FaultView) {
 	if v.Reason == reasonExpired {
 		return Diagnosis{Code: readiness.CodeNotChecked, Happened: "The monitor has not probed the servers for too long.",
 			Action: "See whether lockstepd is frozen or its host is overloaded."}, nil
@@ -73,7 +73,7 @@ func (v *View) outageCause() (d Diagnosis, explained []FaultView) {
 	if v.outageReported() {
 		return v.reportedCause()
 	}
-	if f, blocking := v.untrustedLocks(); blocking && v.Operations.Running == nil && (v.Primary == nil || v.Operations.Failed) {
+	if f, blocking := untrustedLocks(v.View); blocking && v.Operations.Running == nil && (v.Primary == nil || v.Operations.Failed) {
 		return Diagnosis{Code: f.Code, Happened: v.sentence(f.Text), Action: v.capital(f.Remedy)}, v.faultsWith(f.Code)
 	}
 	if closed := v.faultsWith(evidence.CodeAwaitsRecover); len(closed) > 0 {
@@ -110,7 +110,7 @@ func (v *View) outageCause() (d Diagnosis, explained []FaultView) {
 }
 
 // primaryTrouble says what has happened to the primary, if no fault does.
-func (v *View) primaryTrouble() Diagnosis {
+func (v diagnoser) primaryTrouble() Diagnosis {
 	name := v.outage.primary
 	if v.Primary != nil {
 		name = v.Primary.Name
@@ -132,7 +132,7 @@ func (v *View) primaryTrouble() Diagnosis {
 }
 
 // blockingFault returns the fault that keeps the primary from taking writes.
-func (v *View) blockingFault() (FaultView, bool) {
+func (v diagnoser) blockingFault() (FaultView, bool) {
 	for _, f := range v.Faults {
 		if f.Code == evidence.CodeReadOnlyPrimary || (v.Primary != nil && f.blocksWritesOn(v.Primary.Name)) {
 			return f, true
@@ -143,7 +143,7 @@ func (v *View) blockingFault() (FaultView, bool) {
 }
 
 // blockedBy describes a blocking fault. It returns that fault, and the fault of a replica that causes it.
-func (v *View) blockedBy(f FaultView) (Diagnosis, []FaultView) {
+func (v diagnoser) blockedBy(f FaultView) (Diagnosis, []FaultView) {
 	d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text), Means: report.Lookup(f.Code).Means}
 	v.remedy(&d, f)
 	explained := []FaultView{f}
@@ -166,7 +166,7 @@ func (r *RunningView) progress() string {
 
 // awaitFailover says why a failed primary has not been replaced. A refusal comes before a closed gate,
 // because opening the gate would not end the outage then.
-func (v *View) awaitFailover(d *Diagnosis) {
+func (v diagnoser) awaitFailover(d *Diagnosis) {
 	o := v.Operations
 	if v.outage.primaryAlive {
 		d.Means, d.Action = "Lockstep does not replace a primary that is alive.", "Repair the network between this monitor and the primary."
@@ -197,7 +197,7 @@ func (v *View) awaitFailover(d *Diagnosis) {
 	d.Code, d.Means = gates[0].Code, v.sentence("no failover starts, because "+human.List(texts, "and"))
 	switch {
 	case v.outdated() != "":
-		d.Action = v.capital(v.unlessRestored("lockstepctl failover")) + v.where()
+		d.Action = v.capital(unlessRestored(v.View, "lockstepctl failover")) + v.where()
 	case len(gates) == 1 && report.Lookup(d.Code).Command != "":
 		v.command(d, "let the failover start", gates[0].Remedy)
 	case v.outage.tooEarly:
@@ -208,7 +208,7 @@ func (v *View) awaitFailover(d *Diagnosis) {
 }
 
 // awaitPrimary covers a cluster without a primary in which no primary is known to have failed.
-func (v *View) awaitPrimary(d *Diagnosis) {
+func (v diagnoser) awaitPrimary(d *Diagnosis) {
 	for _, b := range v.Readiness.Blockers {
 		if b.Code == codePrimaryMaintained {
 			d.Code, d.Server, d.Happened = b.Code, b.Server, v.sentence(b.Text)
@@ -234,9 +234,9 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 	case v.where() != "":
 		d.Action = "Run lockstepctl explain" + v.where()
 	case v.Holder == HolderNone && v.Operations.Next != "": // the servers are well
-		d.Code, d.Happened, d.Action = readiness.CodeNoHolder, "No monitor holds the majority of the locks.", v.capital(v.noHolderRemedy())
+		d.Code, d.Happened, d.Action = readiness.CodeNoHolder, "No monitor holds the majority of the locks.", v.capital(noHolderRemedy(v.View))
 	case v.Holder == HolderNone:
-		d.Means, d.Action = "No monitor holds the majority of the locks.", v.capital(v.noHolderRemedy())+"; see docs/runbooks/majority-lost.md"
+		d.Means, d.Action = "No monitor holds the majority of the locks.", v.capital(noHolderRemedy(v.View))+"; see docs/runbooks/majority-lost.md"
 	case obstacle.Code != "":
 		v.remedy(d, obstacle)
 	case source != "":
@@ -248,7 +248,7 @@ func (v *View) awaitPrimary(d *Diagnosis) {
 }
 
 // sourceOfPrimary names the member from which an operator has made the last primary replicate; "" for none.
-func (v *View) sourceOfPrimary() string {
+func (v diagnoser) sourceOfPrimary() string {
 	if p := v.server(v.outage.primary); p != nil && !p.silent() && v.server(p.Source) != nil {
 		return p.Source
 	}
@@ -256,7 +256,7 @@ func (v *View) sourceOfPrimary() string {
 }
 
 // reportedCause is the primary monitor's diagnosis of the outage, and the faults that it explains.
-func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
+func (v diagnoser) reportedCause() (d Diagnosis, explained []FaultView) {
 	o := v.reported.Outage
 	d = Diagnosis{Code: o.Code, Server: o.Server, Happened: o.Text, Means: o.Means, Action: o.Remedy, Command: o.Command, passes: o.Passes}
 	switch {
@@ -275,12 +275,12 @@ func (v *View) reportedCause() (d Diagnosis, explained []FaultView) {
 }
 
 // askPrimaryMonitor completes the diagnosis of an uninformed view.
-func (v *View) askPrimaryMonitor(d *Diagnosis) {
+func (v diagnoser) askPrimaryMonitor(d *Diagnosis) {
 	d.Means = v.sentence(cmp.Or(v.Report.Reason, "the primary monitor has not reported an outage"))
 	d.Action, d.Command = "Run lockstepctl explain"+cmp.Or(v.where(), " on the primary monitor"), ""
 }
 
-func (v *View) diagnoseSwitchover() Diagnosis {
+func (v diagnoser) diagnoseSwitchover() Diagnosis {
 	d := Diagnosis{Code: readiness.CodeNoPrimary, Server: v.gap.from, Happened: "A switchover from " + v.gap.from + " is in progress.",
 		Means: "Writes pause until the next primary is published.", Action: "Wait.", passes: true}
 	if r := v.Operations.Running; r != nil && v.reported == nil { // a reported step is out of date

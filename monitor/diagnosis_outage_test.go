@@ -24,10 +24,10 @@ func TestHungCommitsAreNotBlamedOnAnErrantReplica(t *testing.T) {
 		Servers: []ServerView{{Name: "s1", Evidence: down}, {Name: "s2", Evidence: up}, {Name: "s3", Evidence: up, Source: "s2"}},
 		Faults:  []FaultView{hang, {Code: "errant", Server: "s3"}, stopped},
 	}
-	d, _ := v.blockedBy(hang)
+	d, _ := diagnoser{&v}.blockedBy(hang)
 	require.Equal(t, "Start s1", d.Action)
 	v.Servers[0].Evidence = up
-	d, _ = v.blockedBy(hang)
+	d, _ = diagnoser{&v}.blockedBy(hang)
 	require.Equal(t, "Rebuild s3", d.Action)
 }
 
@@ -40,7 +40,7 @@ func TestHungCommitsDoNotAdviseStartingAReplicaThatRuns(t *testing.T) {
 		topology.TooManyConnections: "Check the replication on s2",
 	} {
 		v := View{Servers: []ServerView{{Name: "s2", Evidence: e.String(), Source: "s1"}}}
-		d, _ := v.blockedBy(FaultView{Code: topology.CodeCommitsWait, Server: "s1"})
+		d, _ := diagnoser{&v}.blockedBy(FaultView{Code: topology.CodeCommitsWait, Server: "s1"})
 		require.Contains(t, d.Action, want, e)
 	}
 }
@@ -61,9 +61,9 @@ func TestHungCommitsNameTheFailingConnection(t *testing.T) {
 		links := []ReplicationView{{Source: "db2:3306", IO: "Connecting", SQL: "Yes", IOError: "no route"}}
 		v := View{Primary: &Endpoint{Name: "s2"}, Operations: OperationsView{Running: x.running}, Faults: x.faults,
 			Servers: []ServerView{{Name: "s2", Evidence: up}, {Name: "s3", Evidence: up, Source: "s2", Replication: links}}}
-		d, explained := v.outageCause()
+		d, explained := diagnoser{&v}.outageCause()
 		require.Equal(t, "s3 cannot connect to the primary s2: no route.", d.Happened, name)
-		require.Contains(t, v.outageView(d).Remedy, "s3 connect to db2:3306", name)
+		require.Contains(t, diagnoser{&v}.outageView(d).Remedy, "s3 connect to db2:3306", name)
 		require.Equal(t, x.faults, explained, name)
 	}
 }
@@ -92,12 +92,12 @@ func TestOutageText(t *testing.T) {
 		},
 		down + none + "No failover starts, because auto_failover is off. Start the failover yourself: lockstepctl failover": func(v *View) {
 			failed(v, failover.Gate{})
-			v.Readiness = readiness.Blocked(v.holderBlockers(failover.Gate{Disabled: true})...)
+			v.Readiness = readiness.Blocked(holderBlockers(v, failover.Gate{Disabled: true})...)
 		},
 		down + none + "No failover starts, because auto_failover is off. " +
 			"In a moment, when the failure is confirmed, start the failover yourself: lockstepctl failover": func(v *View) {
 			failed(v, failover.Gate{})
-			v.Readiness, v.outage.tooEarly = readiness.Blocked(v.holderBlockers(failover.Gate{Disabled: true})...), true
+			v.Readiness, v.outage.tooEarly = readiness.Blocked(holderBlockers(v, failover.Gate{Disabled: true})...), true
 		},
 		down + none + "No failover starts, because automatic operations are paused and it is blocked. " +
 			"Start the failover yourself (on the primary monitor m2): lockstepctl failover": func(v *View) {
@@ -182,7 +182,7 @@ func TestOutageKeepsItsBeginning(t *testing.T) {
 	start, last := time.Date(2026, 1, 2, 3, 4, 0, 0, time.UTC), &View{}
 	tick := func(now, failedAt time.Duration, primary *Endpoint) *OutageView {
 		v := &View{Tick: last.Tick + 1, TakenAt: start.Add(now), Primary: primary, deadline: now + 5*time.Second}
-		v.dateOutage(last, now, failedAt)
+		dateOutage(v, last, now, failedAt)
 		last = v
 		return v.at(now).Outage
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // diagnoseServers covers the states of servers that are no faults.
-func (v *View) diagnoseServers() (out []Diagnosis) {
+func (v diagnoser) diagnoseServers() (out []Diagnosis) {
 	for i := range v.Servers {
 		s := &v.Servers[i]
 		if !s.needsAttention(v.isPrimary(s)) {
@@ -29,14 +29,14 @@ func (v *View) diagnoseServers() (out []Diagnosis) {
 }
 
 // completeDiagnosis adds the server, and what its trouble means for the cluster.
-func (v *View) completeDiagnosis(d Diagnosis, s *ServerView) Diagnosis {
+func (v diagnoser) completeDiagnosis(d Diagnosis, s *ServerView) Diagnosis {
 	blockers := v.blockersWhere(func(b readiness.Blocker) bool { return v.leadsTo(s, b) })
 	d.Server, d.Means = s.Name, sentences(d.Means, v.consequence(blockers...))
 	return d
 }
 
 // diagnoseServer returns no code if a fault explains the server's state, or an operation does.
-func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
+func (v diagnoser) diagnoseServer(s *ServerView) (d Diagnosis) {
 	switch problems := s.troubles(); {
 	case s.falseWitness:
 		d = diagnoseFalseWitness(s.Name)
@@ -68,7 +68,7 @@ func (v *View) diagnoseServer(s *ServerView) (d Diagnosis) {
 	return d
 }
 
-func (v *View) diagnoseLag(s *ServerView) Diagnosis {
+func (v diagnoser) diagnoseLag(s *ServerView) Diagnosis {
 	d := Diagnosis{Code: "lagging", Happened: s.lagSentence(),
 		Means: "It gets no new readers until it has caught up.", Action: "If the lag does not shrink, see docs/runbooks/replication.md"}
 	switch {
@@ -102,13 +102,13 @@ func (s *ServerView) lagSentence() string {
 }
 
 // referToPrimaryMonitor replaces the advice to wait in a secondary that has no report on whether a repair has failed.
-func (v *View) referToPrimaryMonitor(d *Diagnosis) {
+func (v diagnoser) referToPrimaryMonitor(d *Diagnosis) {
 	if v.where() != "" && (v.reported == nil || v.reported.Shortened) {
 		v.command(d, "see whether its repair is under way or needs you", "lockstepctl explain")
 	}
 }
 
-func (v *View) diagnoseDrained(s *ServerView) (d Diagnosis) {
+func (v diagnoser) diagnoseDrained(s *ServerView) (d Diagnosis) {
 	switch {
 	case s.barred.Code == string(members.Joining):
 		d = Diagnosis{Code: "drained", Happened: s.Name + " is being added and has no vote yet.", Means: "It gets no readers.",
@@ -126,7 +126,7 @@ func (v *View) diagnoseDrained(s *ServerView) (d Diagnosis) {
 }
 
 // diagnoseDetached covers a server that answers, does not replicate, and has no fault that says why.
-func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
+func (v diagnoser) diagnoseDetached(s *ServerView) Diagnosis {
 	o := &v.Operations
 	if source := v.server(s.Source); o.Running != nil || v.Drain != nil || (source != nil && source.silent()) {
 		return Diagnosis{}
@@ -150,11 +150,11 @@ func (v *View) diagnoseDetached(s *ServerView) Diagnosis {
 
 // followsFromServer reports whether a blocker is only a consequence of a server's trouble. If the blocker
 // has another cause too, it appears when that server is well again.
-func (v *View) followsFromServer(b readiness.Blocker) bool {
+func (v diagnoser) followsFromServer(b readiness.Blocker) bool {
 	return slices.ContainsFunc(v.Servers, func(s ServerView) bool { return v.leadsTo(&s, b) })
 }
 
-func (v *View) leadsTo(s *ServerView, b readiness.Blocker) bool {
+func (v diagnoser) leadsTo(s *ServerView, b readiness.Blocker) bool {
 	if s == nil || v.Primary == nil || s.Name == v.Primary.Name {
 		return false
 	}
@@ -171,7 +171,7 @@ func (v *View) leadsTo(s *ServerView, b readiness.Blocker) bool {
 	return out && b.Server == s.Name
 }
 
-func (v *View) lagsInOneTransaction(server string) bool {
+func (v diagnoser) lagsInOneTransaction(server string) bool {
 	s := v.server(server)
 	return s != nil && s.stalled && s.troubles().Has(replica.Lagging)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // diagnoseSymptoms describes the servers that need attention although no cause is known, so that a warning always has a text.
-func (v *View) diagnoseSymptoms() (out []Diagnosis) {
+func (v diagnoser) diagnoseSymptoms() (out []Diagnosis) {
 	for i := range v.Servers {
 		if s := &v.Servers[i]; s.needsAttention(v.isPrimary(s)) {
 			out = append(out, v.completeDiagnosis(v.diagnoseSymptom(s), s))
@@ -17,7 +17,7 @@ func (v *View) diagnoseSymptoms() (out []Diagnosis) {
 	return out
 }
 
-func (v *View) diagnoseSymptom(s *ServerView) (d Diagnosis) {
+func (v diagnoser) diagnoseSymptom(s *ServerView) (d Diagnosis) {
 	switch {
 	case s.Evidence == topology.NotAsked.String():
 		d = Diagnosis{Code: readiness.CodeNotChecked, Happened: s.Name + " has not been probed."}

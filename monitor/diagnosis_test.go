@@ -24,9 +24,9 @@ func TestMaintenanceWarningSuggestsTheWitnessRole(t *testing.T) {
 	v := workingView()
 	s := &v.Servers[2]
 	s.State, s.Promotion = []string{topology.LabelMaintenance}, string(topology.MustNot)
-	require.Contains(t, v.diagnoseServer(s).Means, "witness = true")
+	require.Contains(t, diagnoser{&v}.diagnoseServer(s).Means, "witness = true")
 	s.Replication = []ReplicationView{{}}
-	require.NotContains(t, v.diagnoseServer(s).Means, "witness")
+	require.NotContains(t, diagnoser{&v}.diagnoseServer(s).Means, "witness")
 }
 
 func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
@@ -109,9 +109,9 @@ func TestCapitalKeepsNames(t *testing.T) {
 	v := View{Servers: []ServerView{{Name: "alpha"}}}
 	for _, text := range []string{"", "alpha is down", "alpha: full", "db1 is down", "auto_failover is off", "lockstepctl ack",
 		"über", "a.example is down"} {
-		require.Equal(t, text, v.capital(text))
+		require.Equal(t, text, diagnoser{&v}.capital(text))
 	}
-	require.Equal(t, "Wait, or kill it", v.capital("wait, or kill it"))
+	require.Equal(t, "Wait, or kill it", diagnoser{&v}.capital("wait, or kill it"))
 }
 
 func TestEnough(t *testing.T) {

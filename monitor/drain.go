@@ -110,7 +110,7 @@ func (d *drains) ownDrain(v *View) *DrainView {
 		return nil
 	}
 	phase, _ := run.Draining()
-	return v.drainOf(run.Plan.From, phase)
+	return drainOf(v, run.Plan.From, phase)
 }
 
 // disturbsWrites reports whether an operation of this monitor may stop the primary's writes at any moment. A switchover that has
@@ -125,7 +125,7 @@ func (d *drains) disturbsWrites() bool {
 }
 
 // drainOf is nil once the view names another primary.
-func (v *View) drainOf(server string, phase presence.Phase) *DrainView {
+func drainOf(v *View, server string, phase presence.Phase) *DrainView {
 	if phase == presence.NoDrain || (v.Primary != nil && v.Primary.Name != server) {
 		return nil
 	}
@@ -154,7 +154,7 @@ func (d *drains) addTraffic(v *View, s *snapshot.Snapshot) {
 	v.Drain, v.Ports = d.ownDrain(v), d.traffic.Ports
 	for i := range v.Servers {
 		sv := &v.Servers[i]
-		if drain := v.drainOf(sv.Name, d.leaderStatus(s, i).Phase); drain != nil {
+		if drain := drainOf(v, sv.Name, d.leaderStatus(s, i).Phase); drain != nil {
 			v.Drain = drain
 		}
 		if v.Primary == nil && d.older.underWay(sv.Name, d.olderHolder(s.Rows, i), d.store.State().Move, s.Now) {

@@ -15,6 +15,6 @@ func TestRemedyWithoutAPrimaryMonitor(t *testing.T) {
 		"wait":              {Majority: election.Tally{Running: 3, Needed: 2}},
 	} {
 		v := View{Monitor: m}
-		require.Contains(t, v.noHolderRemedy(), want)
+		require.Contains(t, noHolderRemedy(&v), want)
 	}
 }

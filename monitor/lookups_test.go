@@ -43,7 +43,7 @@ func TestFailingLookupsAreOneWarning(t *testing.T) {
 func TestFailedPrimaryIsNotBlamedOnItsName(t *testing.T) {
 	v := View{Servers: []ServerView{{Name: "s1", Evidence: topology.NameResolution.String()}}}
 	v.outage.primary = "s1"
-	require.Contains(t, v.primaryTrouble().Happened, "does not resolve")
+	require.Contains(t, diagnoser{&v}.primaryTrouble().Happened, "does not resolve")
 	v.Operations.Failed = true
-	require.Contains(t, v.primaryTrouble().Happened, "s1 has failed")
+	require.Contains(t, diagnoser{&v}.primaryTrouble().Happened, "s1 has failed")
 }

@@ -12,9 +12,9 @@ import (
 func TestSecondaryNamesTheMonitorThatWillNotFailOver(t *testing.T) {
 	v := View{Monitor: MonitorView{Role: election.Secondary}, Monitors: []PeerView{{Name: "m2"}, {Name: "app-1", Primary: true}},
 		Holder: HolderCannotFailOver, Operations: OperationsView{Failed: true, Pending: "countdown"}}
-	require.Contains(t, v.pendingReason(), "the primary monitor app-1 has auto_failover off")
+	require.Contains(t, pendingReason(&v), "the primary monitor app-1 has auto_failover off")
 	v.Holder = HolderCanFailOver
-	require.Equal(t, "countdown", v.pendingReason())
+	require.Equal(t, "countdown", pendingReason(&v))
 }
 
 func TestBlockerTextOmitsItsRemedy(t *testing.T) {

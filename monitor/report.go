@@ -59,7 +59,7 @@ func (r *reports) exchange(ctx context.Context, fleet *executor.Fleet, s *snapsh
 	r.tenure = r.tenure.after(at >= 0, leader, s.Now)
 	if x.Leads {
 		r.inbox.Forget()
-		own := v.ownReport()
+		own := ownReport(v)
 		own.Pause = r.store.Pause.PostponedVersion()
 		x.Own = r.outbox.Update(own, s.Now, max(len(v.Monitors), 1+peerCount(r.rosters)))
 	} else {
@@ -130,7 +130,7 @@ func (r *reports) nextSource(s *snapshot.Snapshot, sources []report.Source) repo
 }
 
 // ownReport is what a primary monitor with this view tells the others.
-func (v *View) ownReport() report.Report {
+func ownReport(v *View) report.Report {
 	o := &v.Operations
 	r := report.Report{Joining: o.Joining, Leader: report.Leader(v.leader)}
 	if v.Primary != nil {
@@ -139,7 +139,7 @@ func (v *View) ownReport() report.Report {
 	var explained []FaultView
 	if v.critical() && !v.switchingOver() {
 		var d Diagnosis
-		d, explained = v.outageCause()
+		d, explained = diagnoser{v}.outageCause()
 		r.Outage = report.Outage{Problem: report.Problem{Code: d.Code, Server: d.Server, Text: d.Happened, Remedy: d.Action},
 			Means: d.Means, Command: d.Command, Passes: d.passes, Failed: o.Failed, Pending: o.Pending}
 	}

@@ -60,7 +60,7 @@ func (v *View) conclude() {
 	v.weighLosses()
 	v.Health, v.Outage = HealthOf(*v), nil
 	if v.Diagnoses = DiagnosesOf(*v); v.Health == HealthCritical {
-		v.Outage = v.outageView(v.Diagnoses[0])
+		v.Outage = diagnoser{v}.outageView(v.Diagnoses[0])
 	}
 	if (v.Outage != nil || v.switchingOver()) && v.Readiness.Ready {
 		remedy := "wait"

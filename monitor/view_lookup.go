@@ -8,6 +8,8 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// The methods in this file look facts up for the builder, the diagnoser and the alarm. They change nothing.
+
 // server is nil for an unknown name.
 func (v *View) server(name string) *ServerView {
 	if i := slices.IndexFunc(v.Servers, func(s ServerView) bool { return s.Name == name }); i >= 0 {
@@ -43,7 +45,7 @@ func (v *View) needsRebuild(server string) bool {
 	return slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == server && report.Is(f.Code, report.NeedsRebuild) })
 }
 
-// obstacle returns the first such fault; the zero value for none.
+// obstacle returns the first fault that obstructs a primary; the zero value for none.
 func (v *View) obstacle(primary string) FaultView {
 	if i := slices.IndexFunc(v.Faults, func(f FaultView) bool { return f.obstructs(primary) }); i >= 0 {
 		return v.Faults[i]

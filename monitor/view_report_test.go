@@ -52,7 +52,7 @@ func TestOperationsReachTheSecondary(t *testing.T) {
 	leader.Operations = OperationsView{Joining: []string{"s3"},
 		Running:    &RunningView{ID: "1", Kind: "switchover", From: "s1", To: "s2", Step: "catch up", Detail: "a lock", Remedy: "KILL 7"},
 		Rebuilding: []RebuildView{{Server: "s3", Running: true, Step: "copy", Doing: "rows", Percent: new(12.5), ElapsedMS: 9}}}
-	r, err := report.Unpack(report.Pack(leader.ownReport()))
+	r, err := report.Unpack(report.Pack(ownReport(&leader)))
 	require.NoError(t, err)
 	v := secondaryWith(&r, nil)
 	v.Operations.Rebuilding = []RebuildView{{Server: "s3"}}
@@ -69,7 +69,7 @@ func TestPauseAndFailoverBlockReachTheSecondary(t *testing.T) {
 	} {
 		leader := secondaryWith(nil, nil)
 		leader.Readiness = readiness.Blocked(b)
-		r, err := report.Unpack(report.Pack(leader.ownReport()))
+		r, err := report.Unpack(report.Pack(ownReport(&leader)))
 		require.NoError(t, err)
 		v := secondaryWith(&r, nil)
 		require.Equal(t, leader.Readiness, v.at(0).WithReport().Readiness, "before the secondary has read the table")
@@ -92,7 +92,7 @@ func TestUninformedSecondaryDoesNotGuess(t *testing.T) {
 func TestReportedOutageDoesNotBeginInTheFuture(t *testing.T) {
 	t.Parallel()
 	v := secondaryWith(&report.Report{Primary: "s1", Outage: report.Outage{Problem: report.Problem{Code: "writes_locked"}}}, nil)
-	v.dateOutage(&View{}, 0, 0)
+	dateOutage(&v, &View{}, 0, 0)
 	outage := v.at(0).WithReport().Outage
 	require.Zero(t, outage.Since)
 	require.NotContains(t, outage.Text, "since")

@@ -49,7 +49,7 @@ func (m *Monitor) WaitPrimary(ctx context.Context) (Endpoint, error) {
 		}
 		// The view of a monitor that stops says nothing about the servers.
 		if v := m.View(); v.Tick > 0 || why == "" {
-			why = v.whyNoPrimary()
+			why = whyNoPrimary(&v)
 		}
 		select {
 		case <-changed:
@@ -62,7 +62,7 @@ func (m *Monitor) WaitPrimary(ctx context.Context) (Endpoint, error) {
 }
 
 // whyNoPrimary gives the cause of the outage, with its remedy.
-func (v *View) whyNoPrimary() string {
+func whyNoPrimary(v *View) string {
 	if v.Outage == nil || v.Tick == 0 {
 		return v.Reason
 	}

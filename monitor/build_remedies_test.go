@@ -23,11 +23,11 @@ func TestOutageHasTheRemedyOfThePrimarysObstacle(t *testing.T) {
 
 func TestForceIsAdvisedOnlyWithAMajority(t *testing.T) {
 	v := View{Holder: HolderCanFailOver}
-	require.False(t, v.awaitsFailover(), "a forecast")
+	require.False(t, awaitsFailover(&v), "a forecast")
 	v.Operations.Failed = true
-	require.True(t, v.awaitsFailover())
+	require.True(t, awaitsFailover(&v))
 	v.Holder = HolderNone
-	require.False(t, v.awaitsFailover())
+	require.False(t, awaitsFailover(&v))
 }
 
 func TestVerdictAdmitsTheLossThatAFaultAllows(t *testing.T) {

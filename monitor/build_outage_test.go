@@ -42,12 +42,12 @@ func TestHealthDuringASwitchover(t *testing.T) {
 				Servers: []ServerView{{Name: "s1", Evidence: topology.Answered.String()}}}
 			v.Readiness.Ready = true
 			views[letter](v)
-			v.trackSwitchover(previous, now, limit)
-			v.dateOutage(previous, now, 0)
+			trackSwitchover(v, previous, now, limit)
+			dateOutage(v, previous, now, 0)
 			shown := v.at(now)
 			got, previous = got+string(shown.Health[0]), v
 			require.Equal(t, shown.Health == HealthCritical, shown.Outage != nil, name)
-			require.Equal(t, shown.Health == HealthCritical, v.ownReport().Outage.Code != "", name)
+			require.Equal(t, shown.Health == HealthCritical, ownReport(v).Outage.Code != "", name)
 			require.Equal(t, shown.Primary != nil, shown.Readiness.Ready, name)
 			if shown.Health == HealthWarning {
 				require.Contains(t, shown.Diagnoses[0].Happened, "switchover", name)
