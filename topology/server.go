@@ -142,7 +142,8 @@ func (e Evidence) Down() bool {
 // has to be replaced.
 func (e Evidence) Reachable() bool { return e == WriteFailed || e == Outdated || e == CrashLoop }
 
-// Settings are what the configuration says of a server.
+// Settings are what the configuration says of a server. In a monitor, an operator's stored overrides can change Promotion,
+// Maintenance and Drain, and the monitor's own conclusions can change Maintenance, Drain and Witness.
 type Settings struct {
 	Name           string
 	Address        string // host:port
@@ -329,6 +330,9 @@ func (s SemiSync) Weakness() string {
 // below Evidence keep their last values while the server does not answer, so
 // that a person can see them; decisions about a live server look at Evidence first.
 //
+// The fields from Evidence to Faults come from the probe. A monitor corrects or completes a few of them, such as Evidence,
+// StartedAt, SemiSync and Faults, before it decides anything.
+//
 // Invariant: SentAt <= DoneAt.
 type Server struct {
 	Settings
@@ -417,7 +421,8 @@ type Server struct {
 	Powerless bool
 	Faults    []Fault
 
-	// The following fields are findings of slower checks and of the state table. A probe leaves them zero.
+	// A probe leaves all following fields zero. A monitor sets them from its background checks, its stored records and its own
+	// conclusions. Where a field says so, it does that only in the copy from which an operation is planned.
 
 	// Inherited is what a MariaDB server has applied before its binary log was complete; see Inherited.
 	Inherited gtid.State
@@ -440,10 +445,10 @@ type Server struct {
 	// Activity is its backups and long statements.
 	Activity Activity
 	// ForgedLock is the connection that has the primary lock though its account is no monitor's, zero for
-	// none: no other monitor would follow this one to the server.
+	// none: no other monitor would follow this one to the server. It is set only for planners.
 	ForgedLock uint64
 	// Prepared is how many transactions are prepared (XA) on a MySQL server, which lets anybody commit
-	// them while it is read-only.
+	// them while it is read-only. It is set only for planners.
 	Prepared uint64
 	// LowDisk says how little space is left where the server keeps its data, ""
 	// where there is enough or that is not known.
@@ -460,8 +465,6 @@ type Server struct {
 	WroteAs []gtid.UUID
 	// ForeignErrant are the errant transactions of a replica that do not bear its present server_id or UUID.
 	ForeignErrant gtid.State
-
-	// The following fields are verdicts of a monitor. A probe leaves them zero. Taints says what follows from them.
 
 	// SameAs is the name of an earlier server that is the same process, "" for
 	// none: see MarkDuplicates.
@@ -487,11 +490,13 @@ type Server struct {
 	// Detached is true if it went its own way while a primary served. It is no successor, and what it wrote itself is errant.
 	Detached bool
 	// StoppedByHand is true if an operator or another tool has stopped or removed its channel. It is not rejoined automatically.
+	// It is set only for planners.
 	StoppedByHand bool
 	// Drained is true if an operation of any monitor has stopped both replication threads of the server
 	// with nothing left to apply.
 	Drained bool
 	// ShortLog is set on a candidate whose binary log does not reach back to another replica, as after a flashback.
+	// It is set only for planners.
 	ShortLog bool
 }
 

@@ -113,10 +113,11 @@ func withPreviousProbe(c operation.Cluster, previous []topology.Server, i int) o
 	if i < 0 || c.Primary < 0 || i == c.Primary || previous == nil {
 		return c
 	}
-	if was := previous[i]; was.Up() && c.Servers[i].Up() && !misleads(&was, &c.Servers[i]) {
-		was.Settings, was.Unlogged, was.Unexamined = c.Servers[i].Settings, c.Servers[i].Unlogged, c.Servers[i].Unexamined
-		was.StoppedByHand, was.Barred = c.Servers[i].StoppedByHand, c.Servers[i].Barred
-		c.Servers = snapshot.Amend(c.Servers, i, func(sv *topology.Server) { *sv = was })
+	if was, now := &previous[i], &c.Servers[i]; was.Up() && now.Up() && !misleads(was, now) {
+		c.Servers = snapshot.Amend(c.Servers, i, func(sv *topology.Server) {
+			*sv = *was
+			snapshot.CopyLatest(sv, now)
+		})
 		c.Graph = topology.NewGraph(c.Servers)
 	}
 	return c

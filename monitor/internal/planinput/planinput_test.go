@@ -39,3 +39,17 @@ func TestPreviousProbeMustShowTheSameStops(t *testing.T) {
 		})
 	}
 }
+
+func TestPreviousProbeKeepsTheLatestSettingsAndObjections(t *testing.T) {
+	t.Parallel()
+	was := topology.Server{Evidence: topology.Answered, SentAt: time.Second}
+	want := was
+	want.Settings = topology.Settings{Name: "s2", Address: "a:1", PrivateAddress: "b:1", Votes: 1, Promotion: topology.MustNot,
+		Maintenance: true, Drain: true, Site: "east", Witness: true}
+	want.Unlogged, want.Unexamined, want.StoppedByHand, want.Barred = []string{"rows"}, true, true, topology.Fault{Code: "joining"}
+	now := want
+	now.SentAt, now.ServerID = 2*time.Second, 2
+	latest, previous := []topology.Server{{}, now}, []topology.Server{{}, was}
+	require.Equal(t, want, withPreviousProbe(operation.Cluster{Servers: latest}, previous, 1).Servers[1])
+	require.Equal(t, []topology.Server{now, was}, []topology.Server{latest[1], previous[1]}, "the snapshot has changed")
+}
