@@ -7,6 +7,18 @@ import (
 	"strings"
 )
 
+// This file decides which server is fit to lead. Failover, switchover, the adoption of a server that another tool has promoted,
+// reset-replication and recover all ask Unfit, which finds defects such as filters, marks or a missing binary log. Ineligible adds
+// the rules about a replica's channel, and package evidence decides whether the server has every commit. The question is not asked
+// again when a monitor finishes a stored intent, or when a monitor starts and finds a primary in service.
+//
+// Filters are read by serversql.ReadSettings and compared by FilterBeyond. UnsharedFilter decides whether a replica's filters are
+// shared with the other servers.
+//
+// A broken path between two hosts is no defect, because it is only a prediction. Checks.PathTo in package checks finds such a path,
+// package monitor announces it and decides when to believe it, and monitor/operation/successor_reach.go uses it to choose among
+// equally good successors.
+
 // Unfit lists the defects of the data and the settings of server i that speak against making it the primary. Every
 // way to a new primary asks it. Whether the server answers and has all transactions are separate questions.
 //

@@ -1,8 +1,3 @@
-// Command lockstepctl shows what lockstepd knows of its replication clusters:
-// who is the primary and why, what the monitor does, and what is wrong. It gives
-// lockstepd the commands of a person: failover, switchover, rejoin and others.
-//
-// Data goes to the standard output, errors to the standard error.
 package main
 
 import (

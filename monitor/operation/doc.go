@@ -20,6 +20,10 @@
 // of locks; Detector says from which instant on that is safe.
 package operation
 
+// To learn the package, start with PlanSwitchover. The interpreter runs lanes of steps. The main lane, Plan.Steps, includes the
+// promotion, and is rolled back if it fails before the promotion. The lanes of the duties run in parallel afterwards, and a failure
+// there is only a warning. Package reconcile describes the duties.
+//
 // The planners are in plan_*.go, the kinds of step in step_*.go, and the interpreter in run*.go. The other files are:
 //
 //   - What a planner is given and returns: cluster, policy, plan, refusal.

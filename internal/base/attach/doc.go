@@ -2,6 +2,19 @@
 // nor repeats a transaction, and with which threads, TLS settings and network timeout. The monitor's operations, recover
 // and prepare share it. Whether the server may replicate at all is decided by operation.PlanRejoin.
 //
+// # How a replica is attached
+//
+// The statements that give a channel its source all come from [Change]. The command prepare gives a source only to new replicas,
+// and refuses a replica that is stopped. Apart from the login, a change of source involves these choices:
+//
+//   - Both threads are started, unless an operator has stopped the SQL thread. A stop is an operator's if the thread has no error,
+//     the channel has run since the server's start, and Lockstep has not recorded the stop in reconcile.Stops (threads.go).
+//   - An encrypted channel stays encrypted. A new channel, or one that is refused without TLS, follows the other replicas. With
+//     replication_tls, all channels are encrypted (tls.go).
+//   - A former primary resumes after its own writes (attach.go).
+//   - At a promotion, a MariaDB replica with filters resumes from the last transaction that it has logged, provided that it then
+//     applies nothing twice (rewind.go).
+//
 // # The login of a repointed replica
 //
 // A replica normally gets replication_user and the replication_tls keys. But commits may wait for it, so a failover does

@@ -7,13 +7,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// This file owns the rule that a monitor undoes what a restart or Lockstep did, and reports what a person did.
-//
-// No server says who has changed it. So the primary monitor notes how it has found each server, as a baseline, and gives that
-// up before it sends a statement that could change the server. A difference from a baseline within one run of the server is
-// then the work of an operator or another tool. Without a baseline, a change counts as Lockstep's own.
-//
-// A change is respected for as long as the server keeps it: a restart ends read_only and a stop, but brings no channel back.
+// This file tells the changes that a person has made from those of Lockstep or a restart. doc.go has the rule.
 
 // ManualChange is what an operator or another tool has done to a server. The values are stored.
 type ManualChange string

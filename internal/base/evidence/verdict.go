@@ -1,6 +1,3 @@
-// Package evidence answers the safety questions about a server: whether it may become or stay the primary, whether it
-// may serve reads or donate its data, and whether its data may be discarded. The package is pure. Its inputs are the
-// probes and the stored records, and whatever is unknown counts against a server.
 package evidence
 
 // Reason is one objection to using a server.

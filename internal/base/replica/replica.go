@@ -1,5 +1,3 @@
-// Package replica defines a healthy replica for everything that directs reads: the load balancer checks, the read
-// port, service discovery and the router.
 package replica
 
 import (

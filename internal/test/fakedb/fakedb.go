@@ -12,6 +12,8 @@
 //
 // Not as in MariaDB: any account and password is accepted, there is no TLS, and
 // GET_LOCK that waits does not notice that its client has gone.
+//
+// The public package monitortest imports this package, so the limits on flags and modules in the comment of package sim apply.
 package fakedb
 
 import (

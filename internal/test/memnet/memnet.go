@@ -1,4 +1,6 @@
 // Package memnet is a TCP network in memory, with latency. Unlike real sockets, it works in the virtual time of testing/synctest.
+//
+// The public package monitortest imports this package, so the limits on flags and modules in the comment of package sim apply.
 package memnet
 
 import (

@@ -8,6 +8,10 @@
 // semi-synchronous replication, relay logs), the clients, and what package
 // monitor/backend does on a connection. What the simulated servers do is held
 // against real ones by tests in package integration.
+//
+// The public package monitortest uses [Live] for its replication, fakedb for the protocol and the locks, and memnet for the
+// network. Outside their tests, these three packages must therefore register no flag, and import no module that package monitor
+// does not import.
 package sim
 
 import (

@@ -1,5 +1,8 @@
 // Package task runs the work that a monitor does beside its loop. By default that means goroutines and
 // real time. The simulation puts a Scheduler into the context, and the same code runs in virtual time.
+//
+// A daemon has thousands of goroutines that sleep between ticks, so such a goroutine makes its deep calls through [OnOwnStack].
+// TestCostOfAnIdleMonitor in package monitor bounds a monitor's goroutines and the allocations of a tick.
 package task
 
 import (

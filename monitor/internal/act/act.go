@@ -1,5 +1,7 @@
 // Package act is the last phase of a tick: it starts and advances operations and applies repairs. What is
-// valid only while this monitor is the primary monitor lives in one value, which is dropped with the role.
+// valid only while this monitor is the primary monitor lives in one value, the term, which is dropped with the role.
+// A term is one uninterrupted period as the primary monitor. It is not stored, and has nothing to do with the terms of the
+// server list (members.List.Term) or those of a pause (statetable.Terms).
 package act
 
 import (

@@ -13,6 +13,9 @@ import (
 
 // An operator ousts a primary by replacing it while it is running. It then counts as a primary that fails the write probe,
 // and is unpublished, replaced and healed in the same way.
+//
+// The operator accepts a note about lost commits, and the plan that starts must still have that very note. This is the only
+// decision of the engine that depends on the text of a message.
 
 // Ousted returns the position of a primary that answers while an operator's failover replaces it, or -1.
 func (l *Leader) Ousted(servers []topology.Server) (i int, detail string) {

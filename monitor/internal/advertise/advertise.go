@@ -1,12 +1,3 @@
-// Package advertise decides which server is the primary, whether the view advertises it, and where the
-// primary lock belongs. The package does no I/O.
-//
-// A monitor without the majority follows the published primary (follow.go). A monitor with the majority identifies
-// the primary (choose.go), and advertises it unless there is an objection (lead.go).
-//
-// Another monitor may have moved the primary while this one was not looking. A monitor therefore identifies the primary
-// anew if it has advertised none for the notice time, unless it was the primary monitor then and has kept its majority
-// since. Package follower has the reasons for which a secondary distrusts a primary lock.
 package advertise
 
 import (

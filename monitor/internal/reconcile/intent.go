@@ -1,5 +1,3 @@
-// Package reconcile decides what is left to do after a promotion. It compares the stored intent with the probes, and
-// knows nothing of the monitor that made the promotion. All its functions are pure. See docs/contributing/architecture.md#reconciliation.
 package reconcile
 
 import (

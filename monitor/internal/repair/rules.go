@@ -1,5 +1,3 @@
-// Package repair decides what the primary monitor corrects on its own between operations. Each rule is a pure
-// function from a snapshot to statements. Package act verifies the majority and sends them.
 package repair
 
 import (

@@ -1,9 +1,3 @@
-// Package store owns the state that all monitors of a cluster share and that outlives each of them.
-//
-// The state is a table on every server. The primary monitor writes it wherever it holds the server lock, outside
-// the binary log, so it needs no primary, waits for no acknowledgement and does not depend on the topology.
-// Every monitor reads all copies, and the newest version of each row counts. Row names and their JSON are read
-// by other versions of Lockstep and must stay compatible. Without a table the state lives in memory only.
 package store
 
 import (

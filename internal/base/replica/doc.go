@@ -1,0 +1,7 @@
+// Package replica defines a healthy replica for everything that directs reads: the load balancer checks, the read port, service
+// discovery and the router.
+//
+// A server's labels give its [Problems], and a replica without problems is healthy. If neither the primary nor a healthy replica
+// can serve reads, [LastResort] chooses the replicas whose lag is within 10 s of the least. Each monitor decides this from its own
+// probes, and marks those servers in its view.
+package replica
