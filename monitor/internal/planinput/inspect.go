@@ -34,12 +34,12 @@ func patience(x *executor.Executor) time.Duration {
 // primary lock a client holds, and the servers with a pending replication statement. It takes one round trip, because a
 // failover waits for it. A server that does not answer at once counts as unlocked, and as having such a statement.
 func inspectCandidates(ctx context.Context, x *executor.Executor, c *operation.Cluster) {
-	for _, i := range c.Graph.Replicas(c.Primary, false) {
+	below := c.Graph.Below(c.Primary, false)
+	for _, i := range below {
 		if l := x.Snapshot.Rows[i].PrimaryLock; l.Forged() {
 			c.Servers[i].ForgedLock = l.Holder.ConnectionID
 		}
 	}
-	below := c.Graph.Below(c.Primary, false)
 	statements := workload.MonitorStatements(c.TrustedUsers)
 	var calls []operation.Call
 	for i := range c.Servers {
