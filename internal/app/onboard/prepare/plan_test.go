@@ -65,6 +65,16 @@ func (c *scene) on118(silentDelay time.Duration) *scene {
 	return c
 }
 
+// succeeds makes s1 the successor of s2. It has applied the writes of s2 up to 0-2-7, without logging them.
+func (c *scene) succeeds(t *testing.T, written string, logsUpdates topology.Tri) {
+	t.Helper()
+	history, err := gtid.ParseState(written)
+	require.NoError(t, err)
+	c.s[0].SlavePos, err = gtid.ParsePosition("0-2-7")
+	require.NoError(t, err)
+	c.s[1].BinlogState, c.s[1].LogReplicaWrites = history, logsUpdates
+}
+
 func (c *scene) set(variable, value string) *scene {
 	for i := range c.s {
 		c.s[i].Variables[variable] = value
@@ -174,6 +184,9 @@ func TestPlans(t *testing.T) {
 		"pair":              {func(c *scene) { c.s[0].Replication, c.s[1].ReadOnly = from(2), topology.Yes }, semiSync, "s1> STOP"},
 		"several sources":   {func(c *scene) { c.s[2].Replication = append(from(9), from(1)...) }, "several sources", "s3> STOP"},
 		"errant":            {func(c *scene) { c.s[1].BinlogState = history }, `primary lacks \(0-1-7`, "strict"},
+		"former primary":    {func(c *scene) { c.succeeds(t, "0-2-7", topology.Yes) }, "gtid_strict_mode=ON", "primary lacks"},
+		"former, unlogged":  {func(c *scene) { c.succeeds(t, "0-2-7", topology.No) }, "gtid_strict_mode=ON", "primary lacks"},
+		"former, and ahead": {func(c *scene) { c.succeeds(t, "0-2-8", topology.Yes) }, `primary lacks \(0-2-8`, "strict"},
 		"statement format":  {func(c *scene) { c.s[1].BinlogFormat = "STATEMENT" }, semiSync, "binlog_format"},
 		"one acknowledges":  {func(c *scene) { c.acknowledgedByS2() }, "s3> START.*s2> -- wait until 2 semi.*s2> STOP", "timeout=2000;"},
 		"only one can":      {func(c *scene) { c.acknowledgedByS2().s = c.s[:2] }, "Commits wait while s2 restarts", "STOP SLAVE ''(;| IO)"},

@@ -92,9 +92,13 @@ func (p *planner) explainLocalJobs() {
 
 // errant names a transaction in a replica's binary log that the primary lacks, or nothing.
 func (p *planner) errant(s *Facts) string {
-	// Without log_slave_updates all of that log is local, under whatever server_id the replica had then.
-	if local := gtid.Errant(s.BinlogState, p.primary.BinlogState); s.LogReplicaWrites != topology.Yes && len(local) > 0 {
+	// The primary may have applied a predecessor's writes without logging them.
+	primary := p.primary.Server.Server
+	primary.Inherited = topology.Inherited(p.servers, p.graph, p.index(p.primary), gtid.Position{})
+	// Without log_slave_updates all of the replica's log is local, under whatever server_id it had then.
+	local := slices.DeleteFunc(gtid.Errant(s.BinlogState, primary.BinlogState), primary.Inherited.Contains)
+	if s.LogReplicaWrites != topology.Yes && len(local) > 0 {
 		return local[0].String()
 	}
-	return topology.OwnErrant(s.Server.Server, p.primary.Server.Server)
+	return topology.OwnErrant(s.Server.Server, primary)
 }
