@@ -21,7 +21,7 @@ markdown_extensions:
       # The same anchors as on GitHub.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
-# The pages in docs/contributing are built, so that links to them work, and CONTRIBUTING.md lists them. Only two of them are here.
+# The pages in docs/contributing are built, so that links to them work, but CONTRIBUTING.md lists them.
 nav:
   - Home:
       - README.md
@@ -79,5 +79,3 @@ nav:
       - design/election.md
       - design/promotion.md
       - design/killed-commits.md
-      - contributing/architecture.md
-      - contributing/recipes.md

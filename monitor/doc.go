@@ -17,13 +17,5 @@
 // without commands, it changes nothing on the servers but the locks of its own connections.
 package monitor
 
-// The files of this package form four groups:
-//
-//   - The loop is Monitor and its phases. tick.go lists them. The files without one of the following prefixes belong to the loop
-//     or to the package's API.
-//   - The view is the data in view*.go. Its methods copy it, let it expire, add the primary monitor's report and look facts up.
-//     viewBuilder, in build*.go, fills in the facts, the faults and the readiness verdict once in each tick.
-//   - The diagnosis is diagnoser, in diagnosis*.go. It finds the root causes among the faults of a view, and words them.
-//   - The alarm is in alarm*.go. alarmView decides what in a diagnosed view needs an operator, and alarms decides when to say so.
-//
-// TestMethodsStayInTheirGroup keeps each type's methods in its files.
+// The files of this package form four groups: the loop (tick.go and its phases), the view (view*.go, filled in by build*.go),
+// the diagnosis (diagnosis*.go) and the alarm (alarm*.go). See docs/contributing/architecture.md#where-the-code-is.
