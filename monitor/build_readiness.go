@@ -90,7 +90,8 @@ func holderBlockers(v *View, gate failover.Gate) []readiness.Blocker {
 		return one(readiness.CodeHolderUnable, "the primary monitor "+holder+" has auto_failover off",
 			"run a monitor with auto_failover = true, to which it hands over; or set that in "+holder)
 	case v.Holder == HolderNone:
-		return one(readiness.CodeNoHolder, "no monitor holds the majority of the locks", noHolderRemedy(v)+"; see docs/runbooks/majority-lost.md")
+		return one(readiness.CodeNoHolder, "no monitor holds the majority of the locks",
+			noHolderRemedy(v)+"; see docs/runbooks/majority-lost.md")
 	}
 	return nil
 }

@@ -44,16 +44,17 @@ func (b *viewBuilder) addServers(v *View, s *snapshot.Snapshot, primary int, too
 // addPeer reports a holder of the server lock that runs with other settings, or
 // that is no Lockstep monitor.
 func addPeer(v *View, r locks.Row, server string) {
-	if !r.ServerLock.Holder.Trusted {
+	holder := r.ServerLock.Holder
+	if !holder.Trusted {
 		return
 	}
 	switch r.Peer {
 	case locks.PeerDisagrees:
 		v.Faults = append(v.Faults, FaultView{Code: "other_configuration", Server: server,
-			Text:   fmt.Sprintf("server %s: the server lock is held by a Lockstep monitor with other settings (%s)", server, r.ServerLock.Holder),
+			Text:   fmt.Sprintf("server %s: the server lock is held by a Lockstep monitor with other settings (%s)", server, holder),
 			Remedy: "give all monitors of the cluster the same servers, votes, quorum, interval, timeout and failcount"})
 	case locks.PeerNoLockstep:
-		v.Notes = append(v.Notes, fmt.Sprintf("server %s: the server lock is held by a program other than Lockstep (%s)", server, r.ServerLock.Holder))
+		v.Notes = append(v.Notes, fmt.Sprintf("server %s: the server lock is held by a program other than Lockstep (%s)", server, holder))
 	case locks.PeerUnknown, locks.PeerAgrees:
 	}
 }
@@ -94,8 +95,8 @@ func (b *viewBuilder) serverView(s *snapshot.Snapshot, i, primary int, lag topol
 		v.ReadOnly = &ro
 	}
 	if sv.Up() && sv.SemiSync.Known {
-		v.SemiSync = &SemiSyncView{Primary: sv.SemiSync.PrimaryOn, Replica: sv.SemiSync.ReplicaOn, Acknowledgements: sv.SemiSync.Acknowledgements()}
-		v.SemiSync.Lossless = sv.SemiSync.Weakness() == ""
+		v.SemiSync = &SemiSyncView{Primary: sv.SemiSync.PrimaryOn, Replica: sv.SemiSync.ReplicaOn,
+			Acknowledgements: sv.SemiSync.Acknowledgements(), Lossless: sv.SemiSync.Weakness() == ""}
 		if src := s.Graph.Sources(i); len(src) > 0 {
 			v.SemiSync.Acknowledges = evidence.Acknowledges(s.Servers, s.Graph, src[0], i)
 		}
@@ -110,7 +111,7 @@ func (b *viewBuilder) serverView(s *snapshot.Snapshot, i, primary int, lag topol
 		rv := ReplicationView{Name: c.Name, Source: c.Address(), SourceID: c.SourceServerID, IO: c.IO, SQL: c.SQL,
 			Received: c.Received.String(), DelaySeconds: int64(c.Delay), IOError: c.IOError, SQLError: c.SQLError}
 		if sv.Up() && c.SecondsBehind == topology.Yes {
-			n := int64(min(c.Seconds, 1<<62))
+			n := int64(min(c.Seconds, 1<<62)) //nolint:gosec // min keeps it in range
 			rv.SecondsBehind = &n
 		}
 		v.Replication[k] = rv

@@ -217,7 +217,8 @@ func (v diagnoser) awaitPrimary(d *Diagnosis) {
 		}
 	}
 	for _, s := range v.Servers {
-		if source := v.server(s.Source); v.Operations.Next == "" && s.Evidence == topology.Answered.String() && source != nil && source.silent() {
+		source := v.server(s.Source)
+		if v.Operations.Next == "" && s.Evidence == topology.Answered.String() && source != nil && source.silent() {
 			d.Happened = source.silence() + ", and " + s.Name + " replicates from it."
 			d.Means = s.Source + " may have confirmed commits that no other server has."
 			d.Action = "Start " + s.Source + ", and make no other server writable."
@@ -234,9 +235,11 @@ func (v diagnoser) awaitPrimary(d *Diagnosis) {
 	case v.where() != "":
 		d.Action = "Run lockstepctl explain" + v.where()
 	case v.Holder == HolderNone && v.Operations.Next != "": // the servers are well
-		d.Code, d.Happened, d.Action = readiness.CodeNoHolder, "No monitor holds the majority of the locks.", v.capital(noHolderRemedy(v.View))
+		d.Code, d.Happened = readiness.CodeNoHolder, "No monitor holds the majority of the locks."
+		d.Action = v.capital(noHolderRemedy(v.View))
 	case v.Holder == HolderNone:
-		d.Means, d.Action = "No monitor holds the majority of the locks.", v.capital(noHolderRemedy(v.View))+"; see docs/runbooks/majority-lost.md"
+		d.Means = "No monitor holds the majority of the locks."
+		d.Action = v.capital(noHolderRemedy(v.View)) + "; see docs/runbooks/majority-lost.md"
 	case obstacle.Code != "":
 		v.remedy(d, obstacle)
 	case source != "":
