@@ -136,11 +136,16 @@ func (s Server) without(f feedsOf) *Server {
 
 // withoutIdleBacklog is server i without what its stopped external channels have only received from outsiders. A switchover
 // leaves such a channel on the former primary. Nobody applies its relay log, and no client of the cluster has written that.
+// In doubt a transaction counts: its writer may be a member that was never seen, or a former one that wrote in a member's domain.
 func withoutIdleBacklog(servers []Server, g Graph, i int) Server {
 	s := servers[i]
+	if slices.ContainsFunc(servers, func(o Server) bool { return !o.EverSeen }) {
+		return s
+	}
 	s.Replication = slices.Clone(s.Replication)
 	byOutsider := func(id gtid.GTID) bool {
-		return !slices.ContainsFunc(servers, func(o Server) bool { return o.ServerID == uint64(id.Server) })
+		mayHaveWritten := func(o Server) bool { return o.ServerID == uint64(id.Server) || o.DomainID == uint64(id.Domain) }
+		return !slices.ContainsFunc(servers, mayHaveWritten)
 	}
 	for k := range s.Replication {
 		if r := &s.Replication[k]; r.Name != "" && r.IO == "No" && r.SQL == "No" && slices.Contains(g.External[i], r.Address()) {

@@ -162,3 +162,28 @@ func TestBacklogOfAStoppedFeedDoesNotMakeAServerAhead(t *testing.T) {
 		require.Equal(t, x.ahead, Ahead(servers, 1, true) != "", name)
 	}
 }
+
+// The relay log may have the only copy of a commit of a former primary, which the channel reaches by an unknown address.
+func TestBacklogThatAMemberMayHaveWrittenMakesAServerAhead(t *testing.T) {
+	t.Parallel()
+	set, err := gtid.ParseSet("11111111-1111-1111-1111-111111111111:1")
+	require.NoError(t, err)
+	silent := []Server{server(1, neverSeen)}
+	for name, x := range map[string]struct {
+		received gtid.Position
+		writer   []Server
+	}{
+		"never seen, with its own domain": {position("1-1-5"), silent},
+		"never seen, on MySQL":            {gtid.PositionOfSet(set), silent},
+		"with a new server ID":            {position("0-1-101"), []Server{server(1, down, func(s *Server) { s.ServerID = 11 })}},
+		"removed from the configuration":  {position("0-1-101"), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			servers := append([]Server{server(2), replica(3, 1)}, x.writer...)
+			r := &servers[1].Replication[0]
+			r.Name, r.Host, r.IO, r.SQL, r.Received = "main", "alias", "No", "No", x.received
+			require.NotEmpty(t, Ahead(servers, 0, false))
+			require.False(t, choose("", servers...).Usable)
+		})
+	}
+}
