@@ -64,11 +64,16 @@ func (x resetPlanner) checkPosition(catchUp []Step) []Step {
 		return nil
 	}
 	source := x.complete.Name
-	return []Step{newStep("check position", source, statementLimit, "the replicas lack nothing that "+source+" has", stillLevel{catchUp})}
+	level := stillLevel{catchUp: catchUp, atRest: caughtUp(source, source)}
+	return []Step{newStep("check position", source, statementLimit, "the replicas lack nothing that "+source+" has", level)}
 }
 
 // stillLevel is the kind of step that compares its server with the replicas whose steps of catching up have succeeded.
-type stillLevel struct{ catchUp []Step }
+type stillLevel struct {
+	catchUp []Step
+	// atRest holds if the server is read-only and its position stands still. Under a steady writer no replica has caught up.
+	atRest condition
+}
 
 func (stillLevel) describe() (text, undo string) {
 	return "wait: it has logged nothing that the disconnected replicas lack", ""
@@ -84,6 +89,9 @@ func (l stillLevel) poll(x *execution) result {
 			return waitFor(fmt.Sprintf("%s has applied %s of %s: a privileged account writes to %s despite read_only; "+
 				"stop that writer, and repeat the command", replica.Name, replica.CurrentPos, source.BinlogPos, source.Name))
 		}
+	}
+	if ok, why := l.atRest(x.c, x.lane.sent); !ok {
+		return waitFor(why)
 	}
 	return done("")
 }

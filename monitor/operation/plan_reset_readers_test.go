@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -62,6 +63,36 @@ func TestResetIsUndoneAfterAWriteThatNoReplicaGets(t *testing.T) {
 		require.Contains(t, run.Record.Detail, "a privileged account writes to s1")
 		require.True(t, f.server("s1").SemiSync.PrimaryOn && f.server("s2").Replication[0].Running())
 	}
+}
+
+func TestResetDeletesNothingOnceThePrimaryIsWritableAgain(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, server(1, strong), replica(2, 1))
+	open := func() { f.server("s1").ReadOnly = topology.No }
+	f.rule(rule{sql: "STOP SLAVE", effect: true, answer: Answer{Known: true}, before: open})
+	run := f.start(policy(), Request{Kind: ResetReplication})
+	f.drive(run, nil)
+	require.Negative(t, f.firstSent("RESET"))
+	require.Contains(t, run.Record.Detail, "s1 is writable again")
+	require.True(t, f.server("s1").SemiSync.PrimaryOn && f.server("s2").Replication[0].Running())
+}
+
+// Under a steady writer no replica counts as caught up, and force accepts that.
+func TestForcedResetIsUndoneUnderASteadyWriter(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, server(1, strong), replica(2, 1))
+	run, seq := f.start(policy(), Request{Kind: ResetReplication, To: "s2", Force: true}), 100
+	f.drive(run, func() bool {
+		seq++
+		p, s1, s2 := position(fmt.Sprint("0-1-", seq)), f.server("s1"), f.server("s2")
+		if s1.BinlogPos, s1.CurrentPos = p, p; s2.Replication[0].Running() {
+			s2.BinlogPos, s2.CurrentPos, s2.SlavePos, s2.Replication[0].Received = p, p, p, p
+		}
+		return f.firstSent("RESET") >= 0
+	})
+	require.Negative(t, f.firstSent("RESET"))
+	require.Equal(t, Undone, run.Record.Outcome)
+	require.Contains(t, run.Record.Detail, "a privileged account")
 }
 
 func TestUndoneResetKeepsTheOnlyRelayLog(t *testing.T) {
