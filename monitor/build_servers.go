@@ -108,10 +108,11 @@ func (b *viewBuilder) serverView(s *snapshot.Snapshot, i, primary int, lag topol
 	v.Replication = make([]ReplicationView, len(sv.Replication))
 	for k := range sv.Replication {
 		c := &sv.Replication[k]
+		delay := int64(c.Delay) //nolint:gosec // a server accepts no delay above 2^31-1 seconds
 		rv := ReplicationView{Name: c.Name, Source: c.Address(), SourceID: c.SourceServerID, IO: c.IO, SQL: c.SQL,
-			Received: c.Received.String(), DelaySeconds: int64(c.Delay), IOError: c.IOError, SQLError: c.SQLError}
+			Received: c.Received.String(), DelaySeconds: delay, IOError: c.IOError, SQLError: c.SQLError}
 		if sv.Up() && c.SecondsBehind == topology.Yes {
-			n := int64(min(c.Seconds, 1<<62)) //nolint:gosec // min keeps it in range
+			n := int64(min(c.Seconds, 1<<62))
 			rv.SecondsBehind = &n
 		}
 		v.Replication[k] = rv
