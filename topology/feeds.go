@@ -134,28 +134,6 @@ func (s Server) without(f feedsOf) *Server {
 	return &s
 }
 
-// withoutIdleBacklog is server i without what its stopped external channels have only received from outsiders. A switchover
-// leaves such a channel on the former primary. Nobody applies its relay log, and no client of the cluster has written that.
-// In doubt a transaction counts: its writer may be a member that was never seen, or a former one that wrote in a member's domain.
-func withoutIdleBacklog(servers []Server, g Graph, i int) Server {
-	s := servers[i]
-	if slices.ContainsFunc(servers, func(o Server) bool { return !o.EverSeen }) {
-		return s
-	}
-	s.Replication = slices.Clone(s.Replication)
-	byOutsider := func(id gtid.GTID) bool {
-		mayHaveWritten := func(o Server) bool { return o.ServerID == uint64(id.Server) || o.DomainID == uint64(id.Domain) }
-		return !slices.ContainsFunc(servers, mayHaveWritten)
-	}
-	for k := range s.Replication {
-		if r := &s.Replication[k]; r.Name != "" && r.IO == "No" && r.SQL == "No" && slices.Contains(g.External[i], r.Address()) {
-			set := r.Received.Set()
-			r.Received = r.Received.Except(byOutsider, set.ForUUID(outsiders(servers, set)...))
-		}
-	}
-	return s
-}
-
 // passedOn reports whether the primary receives from an address outside of the cluster, so that server i gets that from it.
 func passedOn(servers []Server, i, primary int, address string) bool {
 	return primary >= 0 && i != primary && slices.ContainsFunc(servers[primary].Replication, func(r Replication) bool { return r.Address() == address && r.Running() })

@@ -142,27 +142,6 @@ func TestRemediesForAFeedThatASwitchoverLeftBehind(t *testing.T) {
 	require.Contains(t, faults[1].Remedy, "then, run RESET SLAVE 'feed' ALL on s2")
 }
 
-func TestBacklogOfAStoppedFeedDoesNotMakeAServerAhead(t *testing.T) {
-	t.Parallel()
-	for name, x := range map[string]struct {
-		change func(*Replication)
-		ahead  bool
-	}{
-		"left behind by a switchover": {change: func(*Replication) {}},
-		"its applier runs":            {change: func(r *Replication) { r.SQL = "Yes" }, ahead: true},
-		"the default channel":         {change: func(r *Replication) { r.Name = "" }, ahead: true},
-		"a member wrote it":           {change: func(r *Replication) { r.Received = position("0-1-101,7-9-6") }, ahead: true},
-		"a member is its source":      {change: func(r *Replication) { r.Host, r.SourceServerID = "10.0.0.3", 3 }, ahead: true},
-	} {
-		servers := []Server{server(1, readOnly, fed), server(2, fed), replica(3, 2)}
-		servers[1].Replication = nil
-		r := &servers[0].Replication[0]
-		r.Name, r.IO, r.SQL, r.Received = "feed", "No", "No", position("7-9-6")
-		x.change(r)
-		require.Equal(t, x.ahead, Ahead(servers, 1, true) != "", name)
-	}
-}
-
 // The relay log may have the only copy of a commit of a former primary, which the channel reaches by an unknown address.
 func TestBacklogThatAMemberMayHaveWrittenMakesAServerAhead(t *testing.T) {
 	t.Parallel()
@@ -186,4 +165,24 @@ func TestBacklogThatAMemberMayHaveWrittenMakesAServerAhead(t *testing.T) {
 			require.False(t, choose("", servers...).Usable)
 		})
 	}
+}
+
+// A removed primary looks like an external source, so what a stopped channel has received from it still counts.
+func TestBacklogOfARemovedMySQLPrimaryMakesAServerAhead(t *testing.T) {
+	t.Parallel()
+	upTo := func(last string) gtid.Position {
+		set, err := gtid.ParseSet("11111111-1111-1111-1111-111111111111:1-" + last)
+		require.NoError(t, err)
+		return gtid.PositionOfSet(set)
+	}
+	applied := func(s *Server) {
+		s.Flavor, s.BinlogState = MySQL, gtid.StateOfSet(upTo("5").Set())
+		s.CurrentPos, s.BinlogPos, s.SlavePos = upTo("5"), upTo("5"), upTo("5")
+	}
+	servers := []Server{server(2, applied), replica(3, 1, applied)}
+	r := &servers[1].Replication[0]
+	r.Name, r.IO, r.SQL, r.Received = "main", "No", "No", upTo("5")
+	require.Empty(t, Ahead(servers, 0, false))
+	r.Received = upTo("6")
+	require.NotEmpty(t, Ahead(servers, 0, false))
 }

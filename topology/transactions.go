@@ -10,12 +10,11 @@ import (
 // transaction that server i lacks, "" for none. Without local, what a server has
 // written itself is left out: such a transaction is errant, not lost. The servers
 // are not sampled at one instant: a busy primary can seem to be behind for one
-// sample. A server that a person has overruled does not count, nor do FeedDomains,
-// the backlog of a stopped external channel, or the own writes of a Detached server.
+// sample. A server that a person has overruled does not count, nor do FeedDomains
+// or the own writes of a Detached server.
 func Ahead(servers []Server, i int, local bool) string {
 	s := servers[i].withWaitingCommits()
 	var feeds *feedsOf // nil until it has to be known
-	var g Graph
 	for j := range servers {
 		other := &servers[j]
 		if j == i || !other.Up() || other.Overruled {
@@ -24,11 +23,11 @@ func Ahead(servers []Server, i int, local bool) string {
 		own := local && !other.Detached
 		id, more := other.extraTransaction(s, own)
 		if more && feeds == nil {
-			g = NewGraph(servers)
-			feeds = new(fedFrom(servers, g, i))
+			f := fedFrom(servers, NewGraph(servers), i)
+			feeds = &f
 		}
-		if more && len(g.External) > 0 {
-			id, more = withoutIdleBacklog(servers, g, j).without(*feeds).extraTransaction(s, own)
+		if more && !feeds.isEmpty() {
+			id, more = other.without(*feeds).extraTransaction(s, own)
 		}
 		if more {
 			return fmt.Sprintf("%s has transactions that it lacks (%s; it has %q)", other.Name, id, s.CurrentPos)
