@@ -26,19 +26,19 @@ const (
 
 // needNoPrecaution has the reason for each section or file that does not send its reader to the precautions.
 var needNoPrecaution = map[string]string{
-	"docs/runbooks/no-failover.md: Applying a relay log":           "it is the precaution",
-	"docs/operate/backups.md: 1. Pause, and save the binary logs":  "the primary's binary logs are saved before anything is deleted",
-	"docs/start/production.md: 7. Try a switchover and a failover": "it stops the primary",
-	"deploy/rebuild/mariadb-backup.sh":                             byLockstep,
-	"docs/operate/maintenance.md: All servers":                     byLockstep,
-	"docs/operate/rebuild.md: The mariadb-backup script":           byLockstep,
-	"docs/operate/topology.md: Add a server":                       byLockstep,
-	"docs/operate/topology.md: Replace a host":                     byLockstep,
-	"docs/reference/commands.md: rolling":                          byLockstep,
-	"docs/operate/healing.md: restart_command":                     byLockstep,
-	"docs/start/production.md: 4. Create the cluster":              byLockstep,
-	"docs/start/production.md: If the servers already replicate":   byLockstep,
-	"docs/start/quickstart.md: Three servers to try it on":         onlyNamed,
+	"docs/runbooks/no-failover.md: Applying a relay log":                "it is the precaution",
+	"docs/special/point-in-time.md: 1. Pause, and save the binary logs": "the primary's binary logs are saved before anything is deleted",
+	"docs/start/production.md: 7. Try a switchover and a failover":      "it stops the primary",
+	"deploy/rebuild/mariadb-backup.sh":                                  byLockstep,
+	"docs/operate/maintenance.md: All servers":                          byLockstep,
+	"docs/operate/rebuild.md: The mariadb-backup script":                byLockstep,
+	"docs/operate/topology.md: Add a server":                            byLockstep,
+	"docs/operate/topology.md: Replace a host":                          byLockstep,
+	"docs/reference/commands.md: rolling":                               byLockstep,
+	"docs/operate/healing.md: restart_command":                          byLockstep,
+	"docs/start/production.md: 4. Create the cluster":                   byLockstep,
+	"docs/start/production.md: If the servers already replicate":        byLockstep,
+	"docs/start/quickstart.md: Three servers to try it on":              onlyNamed,
 }
 
 // A relay log may have the only copy of a confirmed commit.

@@ -20,7 +20,7 @@ func TestStopRemoveAndStandby(t *testing.T) {
 	require.Equal(suite.Safety(t), "3\t2\n", u.run(stockClient+" -P4006"+insert), "the same primary takes writes")
 
 	u.run(root("s2", "GRANT REPLICATION SLAVE ON *.* TO repl@'%' IDENTIFIED BY 'repl-secret'")) // the reader's own account
-	u.follow("operate/upgrading.md", "## Removing Lockstep", "")
+	u.follow("special/removing.md", "# Removing Lockstep", "")
 	u.run(root("s1", "STOP SLAVE") + "; " + root("s3", "STOP SLAVE"))
 	require.Equal(suite.Safety(t), "4\t2\n", u.run(stockClient+" -P3402"+insert), "a commit waits for no replica")
 	u.run("./restart s2")

@@ -142,12 +142,12 @@ func TestPointInTimeRecovery(t *testing.T) {
 	u.run(app + "'INSERT INTO app.t VALUES (3); SELECT @@last_gtid' >last-good")
 
 	u.run("chmod 751 s3/data")
-	u.follow(page, "## Restoring a server", "\n### ")
+	u.follow(page, "## Restoring a server", "\n## ")
 	require.Equal(t, "751\n", u.run("stat -c %a s3/data"), "clients may need to reach a socket in the data directory")
 	u.awaitRows(3)
 
 	u.run(app + "'DELETE FROM app.t'")
-	u.follow(page, "## Point-in-time recovery", "\n## ")
+	u.follow("special/point-in-time.md", "# Point-in-time recovery", "")
 	u.run("lockstepctl wait healthy")
 	require.Equal(suite.Safety(t), "3\n", u.run(app+"'SELECT COUNT(*) FROM app.t'"))
 }
