@@ -3,6 +3,28 @@
 //
 // The package links nothing beyond what the monitor does. For hooks, service discovery and proxies, see
 // [github.com/lockstep-ha/lockstep/monitor/publish].
+//
+// # Events that are held back
+//
+// Some events wait while work explains them. If the condition is still there afterwards, the event is raised then. Otherwise
+// neither the event nor its opposite is raised. These are the waits:
+//
+//   - server_down, replica_down and replica_overdue wait while an operation repairs, moves or rebuilds the server, during its
+//     maintenance, and for up to 5 s after that maintenance.
+//   - replication_stopped and fault_raised for one server wait for the same time. With the timing that init writes, they also wait
+//     for 11 s after that work or after the server has returned.
+//   - replication_stopped and fault_raised for all servers wait during a switchover, a failover or a change of the primary monitor,
+//     and 5 s more. The event outage ends that wait.
+//   - replication_stopped and fault_raised for a replica with errant transactions or an SQL error wait for 30 s, in which the
+//     monitor may repair a MySQL replica.
+//   - fault_raised for not_replicating waits for 30 s, and while not_joined reports threads that were stopped without an error.
+//   - fault_cleared waits while the server is down or in an announced restart.
+//   - During an announced restart, replica_overdue, replication_stopped and fault_raised wait for that server, unless it is still
+//     the primary. Other faults must last 30 s.
+//   - A switchover that the stop hook repeats raises switchover_failed only for its last attempt, up to 30 s later.
+//
+// Work on a server does not hold back the faults rebuild_unfinished, not_healed, writable_beside_primary, fence_failed,
+// forged_server_lock and forged_primary_lock. The retry of a failed rejoin does not extend the wait.
 package events
 
 import (
