@@ -26,7 +26,7 @@ const (
 
 // needNoPrecaution has the reason for each section or file that does not send its reader to the precautions.
 var needNoPrecaution = map[string]string{
-	"docs/runbooks/no-failover.md: Applying a relay log":                "it is the precaution",
+	"docs/runbooks/relay-log.md: Applying a relay log":                  "it is the precaution",
 	"docs/special/point-in-time.md: 1. Pause, and save the binary logs": "the primary's binary logs are saved before anything is deleted",
 	"docs/start/production.md: 7. Try a switchover and a failover":      "it stops the primary",
 	"deploy/rebuild/mariadb-backup.sh":                                  byLockstep,

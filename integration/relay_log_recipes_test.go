@@ -56,7 +56,7 @@ func TestErrantRunbookKeepsTheRelayLog(t *testing.T) {
 // followApplyingARelayLog runs the numbered steps of that section on a MariaDB replica.
 func followApplyingARelayLog(t *testing.T, s *testdb.Server) {
 	t.Helper()
-	page, err := os.ReadFile("../docs/runbooks/no-failover.md")
+	page, err := os.ReadFile("../docs/runbooks/relay-log.md")
 	require.NoError(t, err)
 	_, text, _ := strings.Cut(string(page), "## Applying a relay log")
 	text, _, _ = strings.Cut(text, "\n#")
