@@ -1,5 +1,8 @@
 // Package history shares the operations that have ended through an unreplicated table on every server. All its
 // queries run in the background on side connections, and no decision depends on them.
+//
+// If a monitor dies during a switchover, before the promotion, the next primary monitor lists that switchover as abandoned.
+// After the promotion, it completes the switchover under the same ID.
 package history
 
 import (
