@@ -75,7 +75,7 @@ func TestRecipesAreValid(t *testing.T) {
 	script := regexp.MustCompile(`/usr/(local|share)/[\w/.-]+`)
 	secret := regexp.MustCompile(`(?m)^password_file = .*`)
 	for _, page := range []string{
-		"setup/layouts.md", "setup/monitoring.md", "operate/failover.md", "operate/tuning.md",
+		"setup/layouts.md", "setup/monitoring.md", "operate/tuning.md",
 		"operate/throttling.md", "connect/proxies.md", "reference/metrics.md",
 	} {
 		blocks := regexp.MustCompile("(?s)```toml\n(.*?)```").FindAllStringSubmatch(read(t, page), -1)

@@ -62,7 +62,7 @@ test_tutorial_hook() {
 
 	say "the primary's server is an instance"
 	become_instance
-	follow_section docs/operate/maintenance.md 'A server with another unit'
+	follow_section docs/special/stop-hook.md 'A server with another unit'
 	settle
 	on db1 lockstepctl switchover db1 >/dev/null
 	moves_primary db1 on db1 systemctl restart mariadb@shop

@@ -4,6 +4,37 @@
 // A waiting commit can be confirmed without a replica, so automatic healing first needs a proof that this has not happened.
 // docs/design/killed-commits.md#healing lists the proofs.
 //
+// # Which method applies
+//
+// On MariaDB with semi-sync recovery, a restart comes before a flashback. Without restart_command, a refused flashback still
+// ends the stuck commits if auto_rebuild can follow, and the history lists that flashback as failed. If the extra commits appear
+// only after an automatic rejoin has begun, that rejoin gives way, and the history lists it as cancelled.
+//
+// Healing never removes transactions that were written on a replica, on the former primary after the monitor saw it read-only,
+// or since its last start if that followed the failover or it was replaced for having lost transactions (they reuse GTIDs that
+// the primary has). Nor does it remove those of another server_id.
+//
+// # What a flashback refuses
+//
+//   - Events: DDL, statements, XA, binlog_row_image other than FULL, partial JSON updates, unknown or damaged events.
+//   - Size: over 100,000 row changes or 64 MiB; a row over about 3/8 of max_allowed_packet.
+//   - Tables: not InnoDB, system-versioned, sequences, the schema mysql, or altered since.
+//   - Foreign keys: a delete or key update of a row to which a key with CASCADE or SET NULL may refer, even if the row has no
+//     children. MySQL 9.6 and later log the cascade, which can then be undone, unless innodb_native_foreign_keys is on or a
+//     deleted row refers to itself with SET NULL.
+//   - Keys: UNIQUE ... USING HASH; functional and multi-valued indexes; changes in a table without a key that would take a scan
+//     of over 50 million rows in all.
+//   - Columns: COMPRESSED, old temporal formats, FTS_DOC_ID.
+//   - Binary log: filtered or purged; log_slave_updates off; a restart without sync_binlog=1 and a flushed InnoDB log; GTIDs that
+//     may have been reused.
+//   - Server: a replication channel or a replica; slave_exec_mode=IDEMPOTENT; slave_run_triggers_for_rbr; replicate_rewrite_db.
+//
+// Compressed and encrypted binary logs, tagged GTIDs, several domains, partitions and application-time periods are supported.
+//
+// The monitor normally refuses before it changes anything. But it may find binary log filters, and commits that were queued
+// behind the stuck ones, only after it has let the stuck commits finish. The server then stays read-only with its transactions
+// committed.
+//
 // # The steps of a flashback
 //
 //  1. Package release disconnects all clients, and only then ends the stuck commits, so that no client is told of a
@@ -15,7 +46,8 @@
 //  4. Package undo applies the row events in reverse, unlogged and in one transaction. Each row must match its after-image.
 //  5. The GTIDs are removed, which deletes the server's binary logs, and the server rejoins.
 //  6. Once it has caught up, every touched row is compared with the primary's, and the mark is removed. If the primary
-//     fails before that, its successor can fetch the last commits from the marked server.
+//     fails before that, its successor can fetch the last commits from the marked server. The comparison skips a table
+//     that has since been dropped, renamed or given another key.
 //
 // The next primary monitor continues a flashback from notes in the server's own state table. If a monitor stops inside step
 // 1 without having stored its note, nothing proves that no client was told, and the server is left to the operator.
