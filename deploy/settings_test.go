@@ -42,7 +42,13 @@ func noVariables(string) (string, bool) { return "", false }
 // writtenByInit is the output of lockstepctl init --secrets dir for three servers.
 func writtenByInit(t *testing.T, dir string) string {
 	t.Helper()
+	return written(t, dir, nil)
+}
+
+func written(t *testing.T, dir string, remote *discover.Remote) string {
+	t.Helper()
 	o := discover.Options{Name: "main", TLS: config.TLS{Mode: config.TLSPreferred}, ID: discover.NewID(), KeyFile: filepath.Join(dir, "main.key")}
+	o.Remote = remote
 	_, err := discover.NewKey(o.KeyFile)
 	require.NoError(t, err)
 	o.Monitor, err = discover.NewAccount(dir, "lockstep")
@@ -117,20 +123,22 @@ func requireProduction(t *testing.T, dir string) {
 	runIn(t, dir, "openssl", "verify", "-CAfile", client.CA, "-verify_hostname", "db1", f.HTTP.Cert)
 }
 
-// The blocks of the tutorial that only write files run here. make test-deploy runs all of them.
-func TestTutorialConfigurationLoads(t *testing.T) {
+// The manual renews the certificate of init --remote with OpenSSL. make test-deploy does so on running hosts.
+func TestManualRenewsTheCertificateOfInit(t *testing.T) {
 	lacks(t, "openssl")
 	dir := t.TempDir()
-	etc := filepath.Join(dir, "etc")
-	text := writtenByInit(t, etc)
-	require.NoError(t, os.WriteFile(filepath.Join(etc, "lockstep.toml"), []byte(text), 0o600))
-	needsHosts := regexp.MustCompile(`(?m)^\s*(lockstepctl|ssh|curl) `)
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(readText(t, "../docs/start/production.md"), -1) {
-		if !needsHosts.MatchString(block[1]) {
-			runIn(t, dir, "sh", "-ec", block[1])
-		}
-	}
-	requireProduction(t, etc)
+	remote := &discover.Remote{Shared: filepath.Join(dir, "etc"), Private: dir}
+	_, err := remote.Write([]string{"db1"})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(remote.Shared, "lockstep.toml"), []byte(written(t, remote.Shared, remote)), 0o600))
+	requireProduction(t, remote.Shared)
+
+	command := regexp.MustCompile(`(?m)^openssl req (?:.*\\\n)*.*`).FindString(readText(t, "../docs/operate/certificates.md"))
+	runIn(t, dir, "sh", "-ec", strings.ReplaceAll(command, "/etc/lockstep", "etc")+"; mv key.pem cert.pem etc")
+	requireProduction(t, remote.Shared)
+	notes, err := remote.Write([]string{"db1"})
+	require.NoError(t, err)
+	require.Empty(t, notes)
 }
 
 // render fills in a template of the role for one host, with the role's defaults. It stands in for Ansible, which make test-deploy runs.

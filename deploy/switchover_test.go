@@ -43,7 +43,7 @@ func TestSwitchoverUnitOutlastsItsCommand(t *testing.T) {
 func TestStopHooksHaveTheUnitsCommand(t *testing.T) {
 	command := strings.TrimPrefix(strings.Join(switchoverSetting(t, "ExecStop"), " "), "-/usr/bin/")
 	pattern := "^" + strings.Replace(regexp.QuoteMeta(command), "%i", `\S+`, 1) + "$"
-	for _, page := range []string{"../docs/setup/containers.md", "../docs/start/production.md"} {
+	for _, page := range []string{"../docs/setup/containers.md", "../docs/special/other-systems.md"} {
 		hooks := regexp.MustCompile("lockstepctl switchover --from[^'`|\n]*").FindAllString(readText(t, page), -1)
 		require.NotEmpty(t, hooks, page)
 		for _, hook := range hooks {

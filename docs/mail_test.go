@@ -19,7 +19,8 @@ import (
 // The life test runs the first of these hooks.
 func TestNotifyingHooksHaveTheSameEvents(t *testing.T) {
 	for _, file := range []string{
-		"setup/monitoring.md", "../deploy/ansible/roles/lockstep/defaults/main.yml", "../examples/config/two-sites.toml",
+		"setup/monitoring.md", "start/production.md", "../deploy/ansible/roles/lockstep/defaults/main.yml",
+		"../examples/config/two-sites.toml",
 	} {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
@@ -32,12 +33,11 @@ func TestNotifyingHooksHaveTheSameEvents(t *testing.T) {
 	}
 }
 
-// runMailScript returns the mail that the manual's script gives to curl.
+// runMailScript returns the mail that the packaged script gives to curl.
 func runMailScript(t *testing.T, from, to string, env ...string) *mail.Message {
 	t.Helper()
-	_, script, _ := strings.Cut(read(t, "setup/monitoring.md"), "```sh\n")
-	script, _, _ = strings.Cut(script, "```")
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", "curl() { cat; }\n"+script, "lockstep-mail", "smtp://unused", from, to)
+	script := read(t, "../deploy/hooks/mail.sh")
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", "curl() { cat; }\n"+script, "mail.sh", "smtp://unused", from, to)
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH")}, env...)
 	raw, err := cmd.Output()
 	require.NoError(t, err)
@@ -75,4 +75,11 @@ func TestMailScriptSendsAnyText(t *testing.T) {
 	body, err := io.ReadAll(base64.NewDecoder(base64.StdEncoding, m.Body))
 	require.NoError(t, err)
 	require.Equal(t, text+"\n\nPrimary: none. Reported by m1 at noon.\n", string(body))
+}
+
+func TestMailScriptPassesOptionsToCurl(t *testing.T) {
+	script := "curl() { printf '<%s>' \"$@\"; }\n" + read(t, "../deploy/hooks/mail.sh")
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", script, "mail.sh", "smtp://unused", "a@b", "c@d", "--netrc-file", "a b").Output()
+	require.NoError(t, err)
+	require.Contains(t, string(out), "<--mail-rcpt><c@d><--netrc-file><a b>")
 }

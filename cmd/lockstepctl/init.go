@@ -18,6 +18,7 @@ import (
 type initFlags struct {
 	from, cluster, secrets string
 	maxscale, witness      string
+	remote                 string
 	sites                  []string
 	// savedIn is the directory of the output, if the password files are to be named relative to it.
 	savedIn string
@@ -34,6 +35,7 @@ func (f *initFlags) add(cmd *cobra.Command) {
 	flags.BoolVar(&f.standby, "standby", false, "leave out the source of that server, for a cluster that only replicates from elsewhere")
 	f.login.add(cmd, "account that exists on every server, usually an administrator")
 	flags.StringVar(&f.secrets, "secrets", "", "`DIR` in which to create password files and the cluster's key; existing files are kept")
+	flags.StringVar(&f.remote, "remote", "", "serve other hosts, with tokens and TLS; `DIR` gets the CA's key and the read token")
 	flags.StringVar(&f.cluster, "cluster", "main", "name to give the cluster")
 	flags.StringSliceVar(&f.sites, "site", nil, "`SERVER=SITE` for every server, by its name, host or address; repeat the flag or use commas")
 	flags.StringVar(&f.tls.Mode, "tls", config.TLSPreferred, "TLS to the servers: disabled, preferred, required, verify-ca or verify-identity")
@@ -52,10 +54,15 @@ func initCommand(a *app) *cobra.Command {
 			"It logs in as the mariadb client does, and asks for a password that it does not find.\n" +
 			"The configuration uses that account. With --secrets it uses two dedicated accounts\n" +
 			"instead, which lockstepctl prepare creates.\n\n" +
+			"Only local clients can connect, unless you add --remote. That opens the ports to other\n" +
+			"hosts, and writes tokens, a CA, a certificate for the servers' hosts and lockstepctl.toml\n" +
+			"into the directory of --secrets. Copy that directory to every host. The CA's key and the\n" +
+			"read token go into the directory of --remote instead. Existing files are kept.\n\n" +
 			"With --maxscale, convert a maxscale.cnf and list the settings that were not carried over.\n" +
 			"MaxScale's accounts are kept, and --secrets copies their passwords to files.",
 		Example: "  lockstepctl init -h db1 -u admin -p --secrets . >lockstep.toml\n" +
 			"  lockstepctl init --from db1,db2,db3 -u admin -p --secrets . >lockstep.toml\n" +
+			"  lockstepctl init --from db1,db2,db3 -u admin -p --secrets etc --remote . >etc/lockstep.toml\n" +
 			"  lockstepctl init --maxscale /etc/maxscale.cnf --secrets . >lockstep.toml",
 	}
 	f.add(cmd)
@@ -69,11 +76,16 @@ func initCommand(a *app) *cobra.Command {
 		if f.secrets != "" && !filepath.IsAbs(f.secrets) {
 			f.savedIn = a.outputDir(f.secrets, ".")
 		}
-		if err := absolute(&f.secrets, &f.savedIn); err != nil {
+		if err := absolute(&f.secrets, &f.remote, &f.savedIn); err != nil {
 			return err
 		}
 		if f.maxscale != "" {
 			return a.convertMaxScale(cmd, f)
+		}
+		if cmd.Flags().Changed("remote") {
+			if err := f.checkRemote(); err != nil {
+				return err
+			}
 		}
 		file, err := a.discover(cmd.Context(), f)
 		if err != nil {
@@ -82,6 +94,20 @@ func initCommand(a *app) *cobra.Command {
 		return a.printDraft(file, f.savedIn)
 	}
 	return cmd
+}
+
+func (f *initFlags) checkRemote() error {
+	if f.secrets == "" || f.remote == "" {
+		return usagef("--remote needs a directory for the hosts' files and another for the CA's key, as in --secrets etc --remote .")
+	}
+	if err := f.remoteFiles().Check(); err != nil {
+		return usagef("--remote: %v", err)
+	}
+	return nil
+}
+
+func (f *initFlags) remoteFiles() *discover.Remote {
+	return &discover.Remote{Shared: f.secrets, Private: f.remote}
 }
 
 // outputDir returns the candidate that holds the file to which standard output is redirected, or "".
@@ -153,6 +179,14 @@ func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err e
 		if err != nil {
 			return file, fmt.Errorf("--secrets: %w", err)
 		}
+	}
+	if f.remote != "" {
+		o.Remote = f.remoteFiles()
+		notes, err := o.Remote.Write(cluster.Hosts())
+		if err != nil {
+			return file, fmt.Errorf("--remote: %w", err)
+		}
+		cluster.Notes = append(cluster.Notes, notes...)
 	}
 	o.ID = discover.NewID()
 	return cluster.Recommend(o), nil

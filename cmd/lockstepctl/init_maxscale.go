@@ -12,7 +12,7 @@ import (
 // convertMaxScale is init --maxscale.
 func (a *app) convertMaxScale(cmd *cobra.Command, f initFlags) error {
 	for _, name := range []string{"from", "host", "port", "socket", "user", "password", "defaults-file",
-		"tls", "tls-ca", "tls-cert", "tls-key", "site", "witness"} {
+		"tls", "tls-ca", "tls-cert", "tls-key", "site", "witness", "remote"} {
 		if cmd.Flags().Changed(name) {
 			return usagef("--maxscale takes the servers and accounts from the file: leave out --%s", name)
 		}

@@ -36,6 +36,7 @@ func TestInitFromMaxScale(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"shop", "hunter2"}, []string{f.Clusters[0].Name, f.Clusters[0].Password.Reveal()})
 	require.Equal(t, exitUsage, ctl(t, "init", "--maxscale", path, "--user", "u").code)
+	require.Equal(t, exitUsage, ctl(t, "init", "--maxscale", path, "--remote", t.TempDir()).code)
 	require.Contains(t, ctl(t, "check", "--config", path).stderr, "init --maxscale")
 }
 

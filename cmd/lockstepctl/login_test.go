@@ -108,3 +108,20 @@ func TestInitLogsIn(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{s.Addr(), "LOCKSTEP_PASSWORD"}, []string{f.Clusters[0].Servers[0].Address, f.Clusters[0].Password.Reveal()})
 }
+
+func TestInitRemote(t *testing.T) {
+	s := testdb.New(t, testdb.Options{})
+	s.MustExec(t, "CREATE USER admin@'%' IDENTIFIED BY 'Tulip-42'", "GRANT ALL ON *.* TO admin@'%'")
+	dir := t.TempDir()
+	etc := filepath.Join(dir, "etc")
+	listeners := func(args ...string) []string {
+		r := ctl(t, append([]string{"init", "--from", s.Addr(), "-uadmin", "-pTulip-42", "--secrets", etc}, args...)...)
+		f, err := config.Parse("x.toml", []byte(r.stdout), os.LookupEnv)
+		require.NoError(t, err, r.stderr)
+		return []string{f.Clusters[0].Ports.Write, f.Clusters[0].Ports.Read, f.HTTP.Listen}
+	}
+	require.Equal(t, []string{"127.0.0.1:4006", "127.0.0.1:4008", "127.0.0.1:8990"}, listeners())
+	require.NoFileExists(t, filepath.Join(etc, "tokens"))
+	require.Equal(t, []string{":4006", ":4008", ":8990"}, listeners("--remote", dir))
+	require.FileExists(t, filepath.Join(dir, "ca.key"))
+}

@@ -282,6 +282,8 @@ func TestInitBadInput(t *testing.T) {
 		"--cluster=a b":           "name",
 		"--tls=yes":               "verify-identity",
 		"--output=json":           "prints TOML",
+		"--remote=":               "--secrets etc --remote .",
+		"--remote=" + secrets:     "name a directory outside it",
 	} {
 		r := ctl(t, append(good, arg)...)
 		require.NotEqual(t, exitOK, r.code, arg)

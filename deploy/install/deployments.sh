@@ -178,11 +178,20 @@ tutorial_cluster() {
 
 test_tutorial_new() {
 	empty_hosts db1 db2 db3
-	follow_tutorial '1,/^## If the servers already/' '/^## Behind a cloud/,$'
+	start_mail_host
+	follow_tutorial '1,$'
+	follow docs/special/load-balancer.md as_operator
 	failed_over_once on db1 lockstepctl
+	as_operator 'cat read.token; sed -n 3p ca.key' >"$work/private"
+	for host in $hosts; do
+		! on "$host" grep -rqFf - /etc/lockstep <"$work/private" || fail "$host has the CA's key or the read token"
+	done
 	for host in $hosts; do
 		on "$host" lockstepctl switchover --dry-run >/dev/null || fail "lockstepctl switchover does not work on $host"
 	done
+	say "the mail hook reports a failover"
+	on db1 sh -c 'systemctl kill --signal=KILL mariadb; systemctl stop mariadb'
+	eventually on mail grep '^Subject: main: failover_done ' /var/mail/all
 }
 
 silence_name_servers() {
@@ -193,11 +202,17 @@ silence_name_servers() {
 	done
 }
 
+adopt_servers() {
+	follow_tutorial '1,/^## 4/'
+	follow_section docs/special/replicating-servers.md 'Instead of step 4'
+	follow_tutorial '/^## 5/,/^## 6/'
+}
+
 test_tutorial_existing() {
 	empty_hosts db1 db2 db3
 	replicate_from db1
-	prepares_hosts follow_tutorial '1,/^## 4/' '/^## If the servers already/,/^After step 5/' '/^## 5/,/^## 6/'
-	follow_tutorial '/^After step 5/,/^## /'
+	prepares_hosts adopt_servers
+	follow_section docs/special/replicating-servers.md 'After step 5'
 	lose_primary db1 db3 35 silence_name_servers # two lookups take 10 s each
 }
 

@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of deployments.sh
 # Sourced by deployments.sh: tests what the manual and the role do to a host.
 
-# use_socket HOST runs the server as the packages do that enable mariadb.socket.
+# use_socket HOST runs the server as the packages do that enable both socket units.
 use_socket() {
 	eventually on "$1" systemctl is-active mariadb
-	on "$1" sh -c 'systemctl stop --quiet mariadb && systemctl enable --quiet --now mariadb.socket && systemctl start mariadb'
+	on "$1" sh -c 'systemctl stop --quiet mariadb && systemctl enable --quiet --now mariadb.socket mariadb-extra.socket && systemctl start mariadb'
 }
 
 server_processes() {
@@ -21,13 +21,15 @@ upgrades_at() {
 
 # prepares_hosts COMMAND... requires that COMMAND masks the sockets and staggers the upgrades, but starts and stops nothing else.
 prepares_hosts() {
-	local before host
+	local before host unit
 	on db2 systemctl disable --quiet --now apt-daily-upgrade.timer
 	before=$(server_processes)
 	"$@"
 	[ "$(server_processes)" = "$before" ] || fail "a server was restarted"
 	for host in $hosts; do
-		[ "$(on "$host" systemctl show --value -p LoadState -p ActiveState mariadb.socket)" = $'masked\ninactive' ] || fail "$host has its socket"
+		for unit in mariadb.socket mariadb-extra.socket; do
+			[ "$(on "$host" systemctl show --value -p LoadState -p ActiveState $unit)" = $'masked\ninactive' ] || fail "$host has $unit"
+		done
 		upgrades_at "$host" "0$((3 + ${host#db})):00"
 	done
 	on db1 systemctl is-active --quiet apt-daily-upgrade.timer || fail "the upgrades of db1 were turned off"
@@ -70,8 +72,11 @@ test_tutorial_hook() {
 	moves_primary db1 reboot_hosts db1
 }
 
+served_certificate() { on db1 sh -c "openssl s_client -connect $1:8990 </dev/null 2>/dev/null | openssl x509 -noout -serial"; }
+serves_other_than() { [[ $(served_certificate "$1") = serial=* && $(served_certificate "$1") != "$2" ]]; }
+
 test_tutorial_replacement() {
-	local host
+	local before host
 	tutorial_cluster
 	say "db3 is restored from a backup that was taken while it was the primary"
 	on db1 lockstepctl switchover db3 >/dev/null
@@ -82,6 +87,12 @@ test_tutorial_replacement() {
 	follow_section docs/operate/backups.md 'Restoring a server'
 	settle
 	[ "$(on db3 mariadb -NBe 'SELECT COUNT(*) FROM app.t')" = 2 ] || fail "db3 lacks a row"
+
+	say "the certificate is renewed"
+	before=$(served_certificate db2)
+	follow_section docs/operate/certificates.md 'The certificate of init'
+	eventually serves_other_than db2 "$before"
+	for host in $hosts; do on db1 lockstepctl wait ready --server "https://$host:8990"; done
 
 	say "db3 is lost, and db4 replaces it"
 	empty_hosts db4

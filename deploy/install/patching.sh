@@ -4,16 +4,11 @@
 # blocks PAGE HEADING LANGUAGE prints the code in a section of a page, without its subsections.
 blocks() { sed -n "/^## $2\$/,/^##/p" "$1" | sed -n "/^\`\`\`$3\$/,/^\`\`\`/{/^\`\`\`/!p}"; }
 
-# install_mail gives all daemons the manual's mail hook, and starts a host that keeps their mails.
-install_mail() {
-	local host
-	docker run -d --name "$run-mail" --network "$run" -v "$PWD/deploy/install/mail-server.sh:/mail-server:ro" "$image" \
+# start_mail_host starts the tutorial's mail server, which keeps all mails.
+start_mail_host() {
+	docker run -d --name "$run-mail" --network "$run" --network-alias mail.example.com \
+		-v "$PWD/deploy/install/mail-server.sh:/mail-server:ro" "$image" \
 		sh -c 'touch /var/mail/all; exec systemd-socket-activate --listen 0.0.0.0:25 --accept --inetd /mail-server' >/dev/null
-	for host in $hosts; do
-		blocks docs/setup/monitoring.md Mail sh | on "$host" install /dev/stdin /usr/local/bin/lockstep-mail
-		blocks docs/setup/monitoring.md Mail toml | sed "s/mail.example.com/$(address mail)/" |
-			on "$host" sh -c 'cat >>/etc/lockstep/lockstep.toml && systemctl reload lockstepd'
-	done
 }
 
 # backup_script prints the manual's recipe. The manual has none for MySQL.
@@ -115,7 +110,8 @@ test_tutorial_patching() {
 	tutorial_cluster
 	app db1 "CREATE TABLE app.batch (id INT PRIMARY KEY, n INT DEFAULT 0); INSERT INTO app.batch (id) VALUES $(seq -s , -f '(%g)' 120)"
 	for host in db2 db3; do trust_hosts "$host" db1 db2 db3; done
-	install_mail
+	start_mail_host
+	follow_section docs/start/production.md '8. Get mail'
 
 	patch_host db1 reinstall reboot_slowly
 	patch_host db2 reinstall reboot_slowly

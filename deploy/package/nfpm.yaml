@@ -37,6 +37,7 @@ contents:
   - {src: deploy/hooks/virtual-address.sh, dst: /usr/share/lockstep/hooks/virtual-address.sh, file_info: {mode: 0755}}
   - {src: deploy/systemd/virtual-address.conf, dst: /usr/share/lockstep/hooks/virtual-address.conf, file_info: {mode: 0644}}
   - {src: deploy/hooks/dns.sh, dst: /usr/share/lockstep/hooks/dns.sh, file_info: {mode: 0755}}
+  - {src: deploy/hooks/mail.sh, dst: /usr/share/lockstep/hooks/mail.sh, file_info: {mode: 0755}}
   - {src: deploy/heal/restart-over-ssh.sh, dst: /usr/share/lockstep/heal/restart-over-ssh.sh, file_info: {mode: 0755}}
   - {src: deploy/rebuild/mariadb-backup.sh, dst: /usr/share/lockstep/rebuild/mariadb-backup.sh, file_info: {mode: 0755}}
   - {src: deploy/rebuild/mariadb-dump.sh, dst: /usr/share/lockstep/rebuild/mariadb-dump.sh, file_info: {mode: 0755}}

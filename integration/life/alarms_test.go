@@ -25,7 +25,7 @@ const (
 
 var (
 	hookExample = regexp.MustCompile("(?s)```toml\n(\\[\\[hook]].*?)```")
-	mailCommand = regexp.MustCompile(`(?m)^command = \["[^"]*/lockstep-mail".*$`)
+	mailCommand = regexp.MustCompile(`(?m)^command = \["[^"]*/mail\.sh".*$`)
 )
 
 // mailHooks returns the manual's mail hook as TOML. Only its command differs: it appends the event to a file.
@@ -40,7 +40,7 @@ func mailHooks(t *testing.T, file string) string {
 			hooks = append(hooks, mailCommand.ReplaceAllLiteralString(example[1], command))
 		}
 	}
-	require.Len(t, hooks, 1, "the hooks of %s that run lockstep-mail", monitoringPage)
+	require.Len(t, hooks, 1, "the hooks of %s that run mail.sh", monitoringPage)
 	return hooks[0]
 }
 

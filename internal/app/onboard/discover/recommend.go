@@ -19,6 +19,8 @@ type Options struct {
 	TLS                  config.TLS
 	// ID is cluster_id, and KeyFile is cluster_key_file. Both may be empty.
 	ID, KeyFile string
+	// Remote is nil if only local clients may connect.
+	Remote *Remote
 }
 
 // Recommend returns a configuration for the cluster, with automatic failover.
@@ -38,6 +40,9 @@ func (c Cluster) Recommend(o Options) draft.File {
 		f.Tables = append(f.Tables, t)
 		f.Notes = append(f.Notes, fmt.Sprintf("Cannot reach %s, %s: %v. It is commented out, and servers behind it were not found.",
 			cmp.Or(u.Address, fmt.Sprintf("server_id %d", u.ServerID)), u.Relation, u.Err))
+	}
+	if o.Remote != nil {
+		f.Tables = append(f.Tables, o.Remote.httpTable())
 	}
 	switch len(c.withData()) + len(c.Unreachable) {
 	case 1:
@@ -112,10 +117,20 @@ func (c Cluster) settings(o Options) draft.Table {
 	t.Add("enforce_read_only", on, "Keep replicas read-only, and make a restarted primary writable.")
 	t.Add("enforce_writable", draft.String(config.WritableAfterRestart), "")
 	t.Add("write_probe", draft.String("lockstep.heartbeat"), "Detect a primary that answers but cannot write.")
-	t.Add("write_listen", draft.String("127.0.0.1:4006"), "Applications connect here. To serve other hosts, see allow_remote.")
-	t.Add("read_listen", draft.String("127.0.0.1:4008"), "")
+	o.addPorts(&t)
 	t.Add("hold_timeout", draft.String("30s"), "New connections wait this long for a primary, which outlasts the loss of a whole site.")
 	return t
+}
+
+func (o Options) addPorts(t *draft.Table) {
+	if o.Remote == nil {
+		t.Add("write_listen", draft.String("127.0.0.1:4006"), "Applications connect here. To serve other hosts, see allow_remote.")
+		t.Add("read_listen", draft.String("127.0.0.1:4008"), "")
+		return
+	}
+	t.Add("write_listen", draft.String(":4006"), "Applications connect here. The servers see them as clients on the monitor's host.")
+	t.Add("read_listen", draft.String(":4008"), "")
+	t.Add("allow_remote", draft.Bool(true), "")
 }
 
 func serverTable(cluster, name, address string) draft.Table {

@@ -51,6 +51,15 @@ func String(s string) Value { return Value{quote(strings.ReplaceAll(s, "$", "$$"
 // Expanded is text in which the loader fills in ${NAME}.
 func Expanded(s string) Value { return Value{quote(s)} }
 
+// List is an array of strings.
+func List(items []string) Value {
+	values := make([]string, len(items))
+	for i, item := range items {
+		values[i] = String(item).toml
+	}
+	return Value{"[" + strings.Join(values, ", ") + "]"}
+}
+
 // Bool is true or false.
 func Bool(b bool) Value { return Value{strconv.FormatBool(b)} }
 

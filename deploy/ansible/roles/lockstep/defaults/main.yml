@@ -36,7 +36,7 @@ lockstep_settings: {}
 # lockstep_extra_config: |
 #   [[hook]]
 #   name = "mail"
-#   command = ["/usr/local/bin/lockstep-mail", "smtp://mail.example.com", "lockstep@example.com", "dba@example.com"]
+#   command = ["/usr/share/lockstep/hooks/mail.sh", "smtp://mail.example.com", "lockstep@example.com", "dba@example.com"]
 #   events = ["alarm", "all_clear", "failover_done", "failover_failed"]
 #   retries = 5
 lockstep_extra_config: ""

@@ -21,6 +21,14 @@
           its option files, and run the playbook again.
         quiet: true
 
-- name: Mask the socket unit, which leaves a running server alone
-  ansible.builtin.command: systemctl mask --now {{ lockstep_socket_unit | quote }}
-  when: lockstep_socket.status.LoadState == 'loaded' or lockstep_socket.status.ActiveState == 'active'
+# If only the extra socket remained, the server would listen on nothing else after its next start.
+- name: Look for the extra socket unit
+  ansible.builtin.systemd:
+    name: "{{ lockstep_socket_unit | regex_replace('^mariadb', 'mariadb-extra') }}"
+  register: lockstep_extra_socket
+
+- name: Mask the socket units, which leaves a running server alone
+  ansible.builtin.command: systemctl mask --now {{ item.name | quote }}
+  loop: ["{{ lockstep_extra_socket }}", "{{ lockstep_socket }}"]
+  loop_control: {label: "{{ item.name }}"}
+  when: item.status.LoadState == 'loaded' or item.status.ActiveState == 'active'
