@@ -21,52 +21,89 @@ markdown_extensions:
       # The same anchors as on GitHub.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
-# The pages in docs/contributing are built, so that links to them work, but CONTRIBUTING.md lists them.
+# The pages in docs/contributing and docs/design are built, so that links to them work, but CONTRIBUTING.md lists them.
 nav:
   - Home:
       - README.md
       - faq.md
-      - CHANGELOG.md
-  - Start:
+  - Guide:
       - start/quickstart.md
       - start/how-it-works.md
       - start/production.md
-  - Set up:
-      - setup/layouts.md
       - setup/servers.md
-      - setup/security.md
-      - setup/containers.md
-      - setup/monitoring.md
-      - setup/migrating.md
-      - setup/standby.md
-  - Connect:
       - connect/ports.md
-      - connect/proxies.md
-      - connect/go.md
-      - connect/go-driver.md
-  - Operate:
+      - setup/monitoring.md
+      - setup/security.md
       - operate/failover.md
-      - operate/tuning.md
-      - operate/healing.md
       - operate/maintenance.md
       - operate/topology.md
-      - operate/without-gtids.md
       - operate/backups.md
-      - operate/rebuild.md
-      - operate/throttling.md
-      - operate/certificates.md
       - operate/upgrading.md
-  - Runbooks:
       - runbooks/README.md
       - runbooks/no-failover.md
-      - runbooks/majority-lost.md
-      - runbooks/rejoin-refused.md
-      - runbooks/errant.md
-      - runbooks/split.md
       - runbooks/replication.md
-  - Reference:
       - reference/guarantees.md
-      - reference/known-issues.md
+  - Special cases:
+      - Your hosts:
+          - special/replicating-servers.md
+          - special/ansible.md
+          - special/other-systems.md
+          - setup/containers.md
+          - setup/layouts.md
+          - setup/standby.md
+          - special/host-names.md
+          - special/blocked-paths.md
+          - setup/migrating.md
+      - Your servers and data:
+          - special/myisam.md
+          - special/filters.md
+          - special/scheduled-events.md
+          - special/external-replication.md
+          - operate/without-gtids.md
+          - special/prepare.md
+          - special/own-settings.md
+          - special/less-durability.md
+      - Your applications:
+          - special/load-balancer.md
+          - connect/proxies.md
+          - connect/go.md
+          - connect/go-driver.md
+          - special/long-sessions.md
+          - special/read-port.md
+          - special/client-addresses.md
+          - operate/throttling.md
+      - Your security rules:
+          - operate/certificates.md
+          - special/own-accounts.md
+          - special/http-access.md
+          - special/query-logs.md
+          - special/untrusted-accounts.md
+      - Occasional work:
+          - operate/tuning.md
+          - special/successor.md
+          - special/stop-hook.md
+          - special/moving-replicas.md
+          - special/renaming.md
+          - special/server-list.md
+          - special/backup-locks.md
+          - special/restoring.md
+          - special/point-in-time.md
+          - special/removing.md
+      - Rare repairs:
+          - runbooks/majority-lost.md
+          - runbooks/split.md
+          - runbooks/rejoin-refused.md
+          - operate/healing.md
+          - runbooks/errant.md
+          - operate/rebuild.md
+          - runbooks/passwords.md
+          - runbooks/manual-changes.md
+          - runbooks/relay-log.md
+          - runbooks/closed-binary-log.md
+          - runbooks/binary-logs.md
+          - runbooks/reset.md
+          - runbooks/unreadable-status.md
+  - Reference:
       - reference/configuration.md
       - reference/commands.md
       - reference/codes.md
@@ -75,8 +112,5 @@ nav:
       - reference/metrics.md
       - reference/versions.md
       - reference/performance.md
-  - Design:
-      - design/guarantees.md
-      - design/election.md
-      - design/promotion.md
-      - design/killed-commits.md
+      - reference/known-issues.md
+      - CHANGELOG.md

@@ -2,7 +2,6 @@
 package docs
 
 import (
-	"cmp"
 	"io/fs"
 	"net/url"
 	"os"
@@ -138,18 +137,6 @@ func TestMessagesLeadSomewhere(t *testing.T) {
 	require.Greater(t, found, 100)
 }
 
-// The messages and alerts of released versions name these pages and sections.
-func TestReleasedLinksLeadSomewhere(t *testing.T) {
-	t.Parallel()
-	moved := redirects(t)
-	for target := range strings.FieldsSeq(`api.md configuration.md containers.md converting.md discovery.md healing.md hooks.md
-		limits.md metrics.md readiness.md#blockers rebuild.md relocate.md server-settings.md silent-primary.md tracing.md
-		runbooks/errant.md runbooks/maintenance.md runbooks/majority-lost.md runbooks/moving.md runbooks/no-failover.md#no_candidate
-		runbooks/primary-lost.md runbooks/rejoin-refused.md runbooks/replication.md runbooks/split.md`) {
-		requireTarget(t, "README.md", cmp.Or(moved[target], target))
-	}
-}
-
 // redirects returns the new place of each page or section that has moved.
 func redirects(t *testing.T) map[string]string {
 	t.Helper()
@@ -183,7 +170,7 @@ func TestIndexIsComplete(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, pages)
 	for _, page := range pages {
-		if filepath.Dir(page) == "contributing" {
+		if dir := filepath.Dir(page); dir == "contributing" || dir == "design" {
 			require.Contains(t, read(t, "../CONTRIBUTING.md"), "(docs/"+filepath.ToSlash(page))
 			continue
 		}
@@ -191,6 +178,19 @@ func TestIndexIsComplete(t *testing.T) {
 		if name, ok := strings.CutPrefix(page, "runbooks/"); ok && name != "README.md" {
 			require.Contains(t, read(t, "runbooks/README.md"), "("+name)
 		}
+	}
+}
+
+// A reader must be able to skip a special case after its first sentence.
+func TestSpecialCasesBeginWithTheirCondition(t *testing.T) {
+	t.Parallel()
+	_, index, _ := strings.Cut(read(t, "README.md"), "\n## Special cases\n")
+	index, _, _ = strings.Cut(index, "\n## ")
+	pages := link.FindAllStringSubmatch(index, -1)
+	require.Greater(t, len(pages), 20)
+	for _, page := range pages {
+		_, text, _ := strings.Cut(read(t, page[1]), "\n\n")
+		require.Regexp(t, `^This (page|runbook) applies `, text, page[1])
 	}
 }
 

@@ -22,9 +22,11 @@ func read(t *testing.T, page string) string {
 // The verdict that another page quotes is the one that TestQuickStart compares with a real cluster's.
 func TestQuotedVerdictIsTheQuickStarts(t *testing.T) {
 	t.Parallel()
-	verdict := regexp.MustCompile(`(?m)^Ready: .*\n`).FindString(read(t, "start/how-it-works.md"))
-	require.NotEmpty(t, verdict)
-	require.Contains(t, read(t, "start/quickstart.md"), verdict)
+	for _, page := range []string{"../README.md", "start/how-it-works.md"} {
+		verdict := regexp.MustCompile(`(?m)^Ready: .*\n`).FindString(read(t, page))
+		require.NotEmpty(t, verdict, page)
+		require.Contains(t, read(t, "start/quickstart.md"), verdict, page)
+	}
 }
 
 // The tables that are copied from a real cluster have the columns of lockstepctl's golden files.
@@ -32,12 +34,10 @@ func TestShownTablesHaveCurrentColumns(t *testing.T) {
 	t.Parallel()
 	padding := regexp.MustCompile(` +`)
 	golden := strings.Split(padding.ReplaceAllString(goldenOutput(t), " "), "\n")
-	for _, page := range []string{"../README.md", "reference/commands.md"} {
-		headers := regexp.MustCompile(`\$ lockstepctl (?:list servers|history)\n(.*)`).FindAllStringSubmatch(read(t, page), -1)
-		require.NotEmpty(t, headers, page)
-		for _, header := range headers {
-			require.Contains(t, golden, padding.ReplaceAllString(header[1], " "), page)
-		}
+	headers := regexp.MustCompile(`\$ lockstepctl (?:list servers|history)\n(.*)`).FindAllStringSubmatch(read(t, "reference/commands.md"), -1)
+	require.NotEmpty(t, headers)
+	for _, header := range headers {
+		require.Contains(t, golden, padding.ReplaceAllString(header[1], " "))
 	}
 }
 

@@ -37,7 +37,7 @@ var needNoPrecaution = map[string]string{
 	"docs/reference/commands.md: rolling":                               byLockstep,
 	"docs/operate/healing.md: restart_command":                          byLockstep,
 	"docs/start/production.md: 4. Create the cluster":                   byLockstep,
-	"docs/start/production.md: If the servers already replicate":        byLockstep,
+	"docs/special/replicating-servers.md: After step 5":                 byLockstep,
 	"docs/start/quickstart.md: Three servers to try it on":              onlyNamed,
 }
 

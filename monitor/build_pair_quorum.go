@@ -17,5 +17,5 @@ func pairQuorum(quorum election.Mode, file, current members.List) []FaultView {
 	return []FaultView{{Code: "pair_quorum",
 		Text: fmt.Sprintf("the cluster has %d votes, but still a pair's majority_of_running: both sides of a split network can act", votes),
 		Remedy: "run lockstepctl pause, remove quorum from every monitor's file, restart the monitors, and run lockstepctl resume; " +
-			"to keep it, see docs/operate/topology.md#add-a-server"}}
+			"to keep it, see docs/special/server-list.md#adding-a-third-server-to-a-pair"}}
 }

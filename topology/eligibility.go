@@ -82,7 +82,7 @@ func checkChannel(r nominee) Fault {
 		return Fault{"not_a_replica", "it does not replicate from " + r.replaced.Name, "rejoin " + r.Name}
 	case !r.link.UsesGTID:
 		return Fault{"no_gtid", "it does not replicate by GTID", "run lockstepctl prepare while the primary runs, because changing " +
-			"the channel by hand discards its relay log; if the primary is lost, see docs/runbooks/no-failover.md#a-replica-without-gtids"}
+			"the channel by hand discards its relay log; if the primary is lost, see docs/runbooks/relay-log.md#a-replica-without-gtids"}
 	case r.link.Delay > 0:
 		return Fault{"delayed", fmt.Sprintf("it is a delayed replica (%d s)", r.link.Delay), r.endDelay(r.link)}
 	}

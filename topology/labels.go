@@ -157,7 +157,7 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 			out[i] = append(out[i], Fault{"no_history", fmt.Sprintf("the binary log of %s has no record of %s, which its data "+
 				"includes, as after manual seeding: once %s is the primary, the server that wrote them may appear to have errant "+
 				"transactions", s.Name, id, s.Name),
-				"set gtid_binlog_state on " + s.Name + " (docs/operate/backups.md#after-restoring-a-backup), or rebuild it"})
+				"set gtid_binlog_state on " + s.Name + " (docs/special/restoring.md#after-restoring-a-backup), or rebuild it"})
 		}
 		if s.Up() && !s.Witness && s.BinlogFormat == "MIXED" {
 			remedy := "set binlog_format=ROW in the my.cnf of " + s.Name + ". To apply that to new sessions at once, run"
@@ -188,7 +188,7 @@ func (s *Server) lacksOwnRemedy() string {
 		return "only a rebuild gives " + s.Name + " those transactions"
 	}
 	return s.rebuild() + "; gtid_strict_mode=1 and rpl_semi_sync_slave_enabled=1 in its my.cnf prevent this. If it was seeded " +
-		"manually and lacks nothing, set gtid_binlog_state on it (docs/operate/backups.md#after-restoring-a-backup)"
+		"manually and lacks nothing, set gtid_binlog_state on it (docs/special/restoring.md#after-restoring-a-backup)"
 }
 
 // externalFaults names the channels of server i that lead out of the cluster.

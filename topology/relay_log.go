@@ -4,7 +4,7 @@ package topology
 // server no longer says what is in them, so the remedy always saves them. It names the reset only for a channel that loses
 // nothing else by it: a reset also forgets the file position and the delay.
 func (s *Server) unopenedRelayLog(r *Replication, which string) Fault {
-	const runbook = "docs/runbooks/replication.md#a-relay-log-that-cannot-be-opened"
+	const runbook = "docs/runbooks/relay-log.md#a-relay-log-that-cannot-be-opened"
 	f := Fault{Code: CodeNotReplicating, Remedy: "follow " + runbook,
 		Text: which + " cannot open its relay log, as after a change of its host name or a deletion of the files"}
 	if len(s.Replication) == 1 && r.Name == "" && r.UsesGTID && r.Delay == 0 {

@@ -16,7 +16,7 @@ const (
 	ioThread    = " IO_THREAD"
 	sqlThread   = " SQL_THREAD"
 
-	relayLogRunbook = "docs/runbooks/no-failover.md#applying-a-relay-log"
+	relayLogRunbook = "docs/runbooks/relay-log.md#applying-a-relay-log"
 )
 
 // channelStatement starts or stops threads of a channel, as people write that.

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-const unloggedRunbook = " (docs/runbooks/replication.md#a-closed-binary-log)"
+const unloggedRunbook = " (docs/runbooks/closed-binary-log.md)"
 
 // nonTransactional takes an entry of Server.Unlogged. Those texts are stored, and so do not change.
 func nonTransactional(rows string) bool { return strings.Contains(rows, " non-transactional tables ") }
@@ -20,7 +20,7 @@ func (s *Server) beforeRebuild(rows string) string {
 
 func runbookFor(rows string) string {
 	if nonTransactional(rows) {
-		return " (docs/runbooks/rejoin-refused.md#non-transactional-tables)"
+		return " (docs/special/myisam.md)"
 	}
 	return unloggedRunbook
 }

@@ -41,7 +41,7 @@ func (a *app) rebuildCommand() *cobra.Command {
 			"primary. Use it if a server cannot rejoin. Without --from a replica is copied, or\n" +
 			"the primary if there is none.\n\n" +
 			"Unless rebuild_user or rebuild_command is set, the copy needs an administrator's login, which\n" +
-			"lockstepd uses for this rebuild only. See docs/operate/rebuild.md.",
+			"lockstepd uses for this rebuild only. See docs/operate/topology.md#rebuild-a-server.",
 		risk: "All data on the server is deleted.",
 	})
 }

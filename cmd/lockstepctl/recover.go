@@ -32,7 +32,7 @@ func recoverCommand(a *app) *cobra.Command {
 			"standby, or a restored backup. It needs no monitor and no majority. It shows what will be lost,\n" +
 			"applies the relay log, stores a server list without the servers that do not answer, and makes\n" +
 			"SERVER writable. Running monitors follow. It is safe to interrupt and repeat.\n" +
-			"See docs/runbooks/majority-lost.md#a-site-is-lost and docs/operate/backups.md#point-in-time-recovery.",
+			"See docs/runbooks/majority-lost.md#a-site-is-lost and docs/special/point-in-time.md.",
 		Example: "  lockstepctl recover db3 --config lockstep.toml --dry-run\n  lockstepctl recover db3 --config lockstep.toml",
 	}
 	cmd.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask; you confirm that the servers which do not answer are down")

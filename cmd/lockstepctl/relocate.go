@@ -25,7 +25,7 @@ func (a *app) relocateCommand() *cobra.Command {
 		action: monitor.ActRelocate, use: "relocate SERVER --below OTHER", short: "Move a replica below another server",
 		least: 1, below: true, around: a.relocate,
 		long: "Make SERVER replicate from OTHER, which is another replica or the primary. Its own\n" +
-			"replicas move with it. See docs/operate/topology.md#moving-a-replica.\n\n" +
+			"replicas move with it. See docs/special/moving-replicas.md#moving-a-replica.\n\n" +
 			"On MySQL without GTIDs, give --config. The command then connects to the servers itself, and\n" +
 			"finds the position in their binary logs. See docs/operate/without-gtids.md.",
 	})

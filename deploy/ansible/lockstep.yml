@@ -1,4 +1,4 @@
-# Sets Lockstep up on hosts with MariaDB, and keeps the cluster in step with the inventory. See docs/start/production.md.
+# Sets Lockstep up on hosts with MariaDB, and keeps the cluster in step with the inventory. See docs/special/ansible.md.
 - name: Set up Lockstep
   hosts: lockstep
   become: true

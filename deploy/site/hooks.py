@@ -48,7 +48,7 @@ def on_files(files, config):
 def on_nav(nav, config, files):
     listed = {page.file.src_uri for page in nav.pages}
     for page in files.documentation_pages():
-        if page.src_uri not in listed and not page.src_uri.startswith("contributing/"):
+        if page.src_uri not in listed and not page.src_uri.startswith(("contributing/", "design/")):
             log.warning("%s is not in the nav of mkdocs.yml", page.src_uri)
 
 

@@ -36,7 +36,7 @@
       meaning: From `auto_ack_after` and `switchover_on_low_disk`
     - names: [fence_command_started, fence_command_failed, fenced, fence_failed]
       meaning: >-
-        [Fencing](../operate/failover.md#fencing) by command, and of a minority
+        [Fencing](../operate/tuning.md#fencing) by command, and of a minority
     - names: [commits_blocked, commits_let_go, events_enabled, promotion_sql_run, channels_started]
       meaning: Cleanup after an interrupted operation is pending, or done
     - names: [read_only_enforced, read_only_failed, semi_sync_enforced, acknowledger_changed, semi_sync_restored, max_connections_set, sync_binlog_restored]
@@ -51,7 +51,7 @@
       meaning: A replica without a GTID index was told to start a new binary log, because the current one exceeded 64 MiB
     - names: [net_timeout_lowered]
       meaning: >-
-        `slave_net_timeout` was [lowered](../setup/servers.md#variables-that-the-monitor-changes) on a connected replica
+        `slave_net_timeout` was [lowered](../special/own-settings.md#variables-that-the-monitor-changes) on a connected replica
     - names: [replica_detached]
       meaning: >-
         A replica that cannot rejoin was disconnected from a former primary, so that the former primary can be

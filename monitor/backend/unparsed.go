@@ -18,7 +18,7 @@ func isUnparsed(err error) bool {
 // errLocksUnparsed ends the session, because nothing shows which locks it holds.
 var errLocksUnparsed = errors.New("the locks are unknown")
 
-const unparsedRemedy = "check that this release supports the server's version; see docs/runbooks/no-failover.md#unreadable-status"
+const unparsedRemedy = "check that this release supports the server's version; see docs/runbooks/unreadable-status.md"
 
 // afterUnparsed is what is known of a server after such a probe. It takes no value from the partial answer, in which an
 // unknown value looks like zero.

@@ -180,7 +180,7 @@ func (x *rebuildPlanner) checkFilteredRows(resumed bool) {
 		return
 	}
 	if why := x.c.facts().FilteredRows(x.i); why != "" {
-		x.k.doubt("filtered_rows", "save the filtered tables that you need, then override (docs/operate/rebuild.md#filtered-rows)",
+		x.k.doubt("filtered_rows", "save the filtered tables that you need, then override (docs/special/filters.md#filtered-rows)",
 			"%s: they are deleted", why)
 	}
 }

@@ -277,7 +277,7 @@ func (j *rejoinPlanner) checkPosition() {
 	}
 	if s.Flavor == topology.MariaDB && s.LogReplicaWrites == topology.Yes && !s.SlavePos.IsEmpty() {
 		j.k.doubt("position_unsure", "set gtid_binlog_state and gtid_slave_pos on it to what the backup says "+
-			"(docs/operate/backups.md#after-restoring-a-backup), or rebuild it; override if gtid_slave_pos is right",
+			"(docs/special/restoring.md#after-restoring-a-backup), or rebuild it; override if gtid_slave_pos is right",
 			"%s is at %s, but its binary log has none of that, as after a restore from a backup: the position may be outdated, "+
 				"and transactions would be applied twice", s.Name, s.SlavePos)
 	}

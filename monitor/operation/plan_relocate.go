@@ -139,7 +139,7 @@ func (m relocation) checkReplica(c Cluster, k *checks) {
 	case link.SQL != "Yes" || link.Until:
 		k.refuse("not_applying", "start its SQL thread, without UNTIL", "%s would not apply its whole relay log", s.Name)
 	case link.Delay > 0:
-		k.refuse("delayed", "remove the delay for the move (docs/runbooks/no-failover.md#applying-a-relay-log)",
+		k.refuse("delayed", "remove the delay for the move (docs/runbooks/relay-log.md#applying-a-relay-log)",
 			"%s is delayed by %d s, so its relay log would be discarded", s.Name, link.Delay)
 	case errant != "":
 		k.refuse("errant", "see docs/runbooks/errant.md", "%s has transactions that the primary never had: %s", s.Name, errant)

@@ -103,7 +103,7 @@ func (x resetPlanner) check(s topology.Server) {
 	case !hasApplied(to, s.CurrentPos) && !s.CurrentPos.IsEmpty():
 		k.doubt("data_differ", "compare the data", "%s has applied %s, and %s only %s", s.Name, s.CurrentPos, to.Name, to.CurrentPos)
 	case isDelayed(s):
-		k.doubt("delayed", "let it apply its relay log (docs/runbooks/no-failover.md#applying-a-relay-log), or override and rebuild it",
+		k.doubt("delayed", "let it apply its relay log (docs/runbooks/relay-log.md#applying-a-relay-log), or override and rebuild it",
 			"%s is a delayed replica: it would lack what it has yet to apply", s.Name)
 	case slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return time.Duration(l.Seconds)*time.Second > timeout }):
 		k.doubt("lagging", "wait until it has caught up, or override and rebuild it",
@@ -136,7 +136,7 @@ func (x resetPlanner) checkRelayLogs(s topology.Server) {
 		switch {
 		case s.Name == to.Name:
 			if hasBacklog(s, link) && !appliesAll(link) {
-				k.doubt("relay_log", "let it apply the relay log first: docs/runbooks/replication.md#relay-logs",
+				k.doubt("relay_log", "let it apply the relay log first: docs/runbooks/reset.md#relay-logs",
 					"%s has received transactions that it does not apply (received %s, applied %s): they are deleted with its relay log",
 					s.Name, link.Received, s.CurrentPos)
 			}

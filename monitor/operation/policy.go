@@ -64,7 +64,7 @@ type Policy struct {
 	// last before a failover starts; zero for half an interval, at most 1 s.
 	DeadPrimaryDelay time.Duration
 	// SilentPrimaryDelay is after how much silence a primary is fenced by revoking its semi-sync
-	// acknowledgements, and replaced; zero to wait for its locks. See docs/operate/failover.md#faster-failover-and-fencing.
+	// acknowledgements, and replaced; zero to wait for its locks. See docs/operate/tuning.md#faster-failover-and-fencing.
 	SilentPrimaryDelay time.Duration
 	// TrustEvidence takes refused connections as proof of death even where, in
 	// majority_of_all, an acknowledged write could be lost if they were forged.

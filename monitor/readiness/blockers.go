@@ -127,7 +127,7 @@ func serverBlockers(in *Input) (out []Blocker) {
 		s := &in.Sight.Servers[i]
 		if s.Evidence == topology.Unparsed {
 			out = append(out, Blocker{codeProbeFailed, s.Name, s.Name + " has an " + s.Why(),
-				"see docs/runbooks/no-failover.md#unreadable-status"})
+				"see docs/runbooks/unreadable-status.md"})
 			continue
 		}
 		if i == in.Sight.Primary || s.SameAs != "" {

@@ -42,7 +42,7 @@ func operationKeysOf(o *Operations) []key {
 			doc: "Replace a primary from which neither the monitor nor any replica has heard for this long, or whose storage " +
 				"has failed for as long, without waiting for its locks to expire. Storage that only stalls gets at least 6s, or three " +
 				"timeouts if that is less. Needs semi-sync that never falls back; " +
-				"see docs/operate/failover.md#faster-failover-and-fencing."},
+				"see docs/operate/tuning.md#faster-failover-and-fencing."},
 		{name: "trust_evidence", store: toFlag(&o.TrustEvidence), kind: kindBool, def: false,
 			doc: "With majority_of_all, treat refused connections as proof that the primary is dead. An acknowledged write can be " +
 				"lost if something else, such as a firewall, refused them."},

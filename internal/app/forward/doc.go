@@ -2,7 +2,7 @@
 // that a monitor's view allows. It parses no SQL, so authentication and TLS stay end to end.
 //
 // When the view stops allowing a server, a port closes the connections to it: between two transactions in planned work, and
-// at once after a failure. docs/connect/ports.md#established-connections lists the cases.
+// at once after a failure. docs/special/long-sessions.md#established-connections lists the cases.
 //
 // # Readers
 //

@@ -25,14 +25,14 @@ var Blockers = []Group{
 			Command: "maintenance clear", Purpose: "end the maintenance",
 			Doc: "A primary in maintenance is not replaced. End the maintenance"},
 		{Code: "replica_may_be_ahead", Verdict: Blocks,
-			Doc: "A replica may get the last transaction and cannot [pass it on](../operate/failover.md#ineligible-servers). Fix " +
+			Doc: "A replica may get the last transaction and cannot [pass it on](../special/successor.md#ineligible-servers). Fix " +
 				"it, move it below another, or keep it from acknowledging"},
 		{Code: "replica_may_not_follow", Verdict: Blocks,
-			Doc: "With [shared filters](../operate/failover.md#ineligible-servers), the successor could refuse a replica that has " +
+			Doc: "With [shared filters](../special/filters.md), the successor could refuse a replica that has " +
 				"to acknowledge. Complete its binary log, and replicate an unfiltered write in each GTID domain"},
 		{Code: "no_acknowledger", Verdict: Blocks, Traits: FollowsLostReplica,
 			Offers: []Offer{acceptLoss},
-			Doc:    "Too few [semi-sync replicas](../operate/failover.md#acknowledgements) would remain"},
+			Doc:    "Too few [semi-sync replicas](../special/successor.md#acknowledgements) would remain"},
 		{Code: "unknown_acknowledger", Verdict: Blocks,
 			Doc: "A semi-sync client is not a configured replica. Configure it, or turn its semi-sync off"},
 		{Code: "lock_kept", Verdict: Blocks,

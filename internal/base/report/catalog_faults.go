@@ -9,9 +9,9 @@ var Faults = []Group{
 				"Otherwise see [Access denied](../runbooks/README.md#access-denied)"},
 		{Code: "name_resolution", Verdict: MayBeUnverifiable,
 			Explains: unobserved,
-			Doc: "[Name lookups](../setup/layouts.md#host-names) fail or are slow on the monitor's host. If the fault belongs to " +
+			Doc: "[Name lookups](../special/host-names.md) fail or are slow on the monitor's host. If the fault belongs to " +
 				"one server, the monitor cannot reach that server. A switchover [is " +
-				"refused](../operate/maintenance.md#while-a-name-server-is-down) unless it is forced"},
+				"refused](../special/host-names.md#while-a-name-server-is-down) unless it is forced"},
 		{Code: "tls", Verdict: MayBlock,
 			Explains: unobserved,
 			Doc:      "The TLS handshake fails. Check the [certificates and keys](../setup/security.md#tls-to-the-servers)"},
@@ -25,7 +25,7 @@ var Faults = []Group{
 		{Code: "probe_failed", Verdict: MayBeUnverifiable,
 			Explains: unobserved,
 			Doc: "The monitor's query fails with the error that the message quotes, hangs in the state that the message quotes, or " +
-				"returns a value that [cannot be parsed](../runbooks/no-failover.md#unreadable-status)"},
+				"returns a value that [cannot be parsed](../runbooks/unreadable-status.md)"},
 		{Code: "missing_privilege", Verdict: BlocksOnReplica,
 			Doc: "The monitor lacks a privilege for monitoring. Run the printed `GRANT`"},
 		{Code: "cannot_operate", Verdict: BlocksOnReplica,
@@ -37,7 +37,7 @@ var Faults = []Group{
 			Doc: "The server answers on existing connections, but a new one timed out within the last 10 s. Look for a binary log " +
 				"reader with a replica's `server_id`, slow name resolution, a full thread pool or a firewall"},
 		{Code: "no_path", Verdict: MayBlock,
-			Doc: "The daemon on a database host [cannot connect](../start/how-it-works.md#paths-between-the-hosts) to this running " +
+			Doc: "The daemon on a database host [cannot connect](../special/blocked-paths.md#paths-between-the-hosts) to this running " +
 				"server, or cannot verify its certificate. Check the firewall and the CA files of that host"},
 		{Code: "proxy", Verdict: MayBlock,
 			Explains: unobserved,
@@ -52,7 +52,7 @@ var Faults = []Group{
 			Doc: "The server refuses the replication account. Correct the account and reload the daemon, which stops testing after " +
 				"two refusals"},
 		{Code: "replication_host", Verdict: Blocks,
-			Doc: "The replication account [does not cover the host](../setup/security.md#the-hosts-of-the-replication-account) of " +
+			Doc: "The replication account [does not cover the host](../special/own-accounts.md#the-hosts-of-the-replication-account) of " +
 				"a server, or cannot replicate from that host. Follow the remedy. Until then, the cluster is not ready and a " +
 				"switchover is refused"},
 		{Code: "replication_password", Verdict: Blocks,
@@ -65,7 +65,7 @@ var Faults = []Group{
 			},
 			Doc: "The replica connected before the [password changed](../setup/security.md#change-a-password)"},
 		{Code: "proxy_protocol", Verdict: BlocksOnReplica,
-			Doc: "The server refuses the [PROXY header](../connect/ports.md#client-addresses)"},
+			Doc: "The server refuses the [PROXY header](../special/client-addresses.md)"},
 	}},
 	{"Monitors", []Entry{
 		{Code: "too_few_servers", Verdict: MayBlock, Traits: FollowsOutage,
@@ -79,7 +79,7 @@ var Faults = []Group{
 			Doc: "A server that `recover` has left out [is back](../runbooks/majority-lost.md#when-the-site-returns). Add it " +
 				"again, or remove it"},
 		{Code: "awaits_recover", Verdict: MayBlock,
-			Doc: "The servers were [restored from a backup](../operate/backups.md#point-in-time-recovery), or `recover` was " +
+			Doc: "The servers were [restored from a backup](../special/point-in-time.md), or `recover` was " +
 				"interrupted. Run `lockstepctl recover`"},
 		{Code: "forged_server_lock", Verdict: BlocksOnReplica, Traits: NeverPlanned,
 			Doc: "An [untrusted account](../runbooks/majority-lost.md#lock-held-by-another-client) holds the server lock"},
@@ -107,7 +107,7 @@ var Faults = []Group{
 			Doc: "The [state table](../start/how-it-works.md#glossary) cannot be read or written. Pauses and blocks apply to this " +
 				"monitor only, and rebuilds and rejoins can be refused. Check the monitor's privileges. On a MySQL replica, the " +
 				"write also waits for locks, long transactions and writes to [non-transactional " +
-				"tables](../runbooks/rejoin-refused.md#converting-the-tables)"},
+				"tables](../special/myisam.md#converting-the-tables)"},
 		{Code: "state_not_read", Verdict: MayBlock,
 			Explains: []string{"not_checked"},
 			Doc:      "A new primary monitor has not read the state table yet. Until then, it only keeps replicas read-only"},
@@ -128,21 +128,21 @@ var Faults = []Group{
 					Text: "%[1]s. Or go on without what only it has: %[2]s"},
 			},
 			Doc: "Start the server that it [waits for](../runbooks/no-failover.md#after-a-restart-of-all-servers), if it names " +
-				"one. Let an [interrupted reset](../runbooks/replication.md#if-the-reset-is-interrupted) finish. During a pause, " +
+				"one. Let an [interrupted reset](../runbooks/reset.md#if-the-reset-is-interrupted) finish. During a pause, " +
 				"or if an operator has [stopped the writes](../operate/maintenance.md#making-the-cluster-read-only), run " +
 				"`lockstepctl resume`. Otherwise `SET GLOBAL read_only=0`, or set `enforce_writable`"},
 		{Code: "semi_sync_lost", Verdict: LosesCommits,
 			Doc: "The primary has restarted, or another tool has promoted it, with semi-sync off. Run the fault's statements. With " +
 				"`auto_rejoin`, `enforce_read_only` or `enforce_writable`, the monitor does that itself"},
 		{Code: "semi_sync_suspended", Verdict: LosesCommits,
-			Doc: "A failover or `recover` [turned semi-sync off](../operate/failover.md#acknowledgements). Bring a replica back"},
+			Doc: "A failover or `recover` [turned semi-sync off](../special/successor.md#acknowledgements). Bring a replica back"},
 		{Code: "semi_sync_off", Verdict: LosesCommits,
 			Doc: "Semi-sync is set up, but is off on the primary: turn it on, or set `move_semi_sync = false`. Or a pair has grown " +
 				"enough for semi-sync, and `silent_primary_delay` needs it: run `prepare` again, or remove that key"},
 		{Code: "events_stopped", Verdict: Harmless,
-			Doc: "The primary has [scheduled events](../operate/failover.md#scheduled-events), and `event_scheduler` is not `ON`"},
+			Doc: "The primary has [scheduled events](../special/scheduled-events.md), and `event_scheduler` is not `ON`"},
 		{Code: "binlog_rollover", Verdict: MayBlock,
-			Doc: "The primary is near or past its [millionth binary log](../runbooks/replication.md#the-millionth-binary-log), " +
+			Doc: "The primary is near or past its [millionth binary log](../runbooks/binary-logs.md#the-millionth-binary-log), " +
 				"where semi-sync stops waiting"},
 		{Code: "not_all_logged", Verdict: MayBlock, Traits: Lasting,
 			Doc: "Replicas lack what `binlog_do_db` or `binlog_ignore_db` leaves out. Remove it and rebuild them, or name it in " +
@@ -153,16 +153,16 @@ var Faults = []Group{
 				"shutdown](guarantees.md#killed-commits), or [while semi-sync was off](guarantees.md#after-semi-sync-was-off). " +
 				"Bring that server back so that a replica fetches them; on a former primary, [save them](../runbooks/errant.md)"},
 		{Code: "binlog_closed", Verdict: MayBlock,
-			Doc: "The server has [turned its binary log off](../runbooks/replication.md#a-closed-binary-log) after an error"},
+			Doc: "The server has [turned its binary log off](../runbooks/closed-binary-log.md) after an error"},
 		{Code: "write_probe", Verdict: Harmless, Traits: FollowsOutage,
 			Doc: "The probe itself fails, for example because its table is missing or locked"},
 		{Code: "primary_busy", Verdict: MayBlock, Effect: StopsWrites,
 			Offers: []Offer{replacePrimary},
-			Doc: "Commits wait behind a [large commit](../operate/failover.md#large-commits), or for a slow `fsync` of MySQL's " +
+			Doc: "Commits wait behind a [large commit](../operate/tuning.md#large-commits), or for a slow `fsync` of MySQL's " +
 				"binary log"},
 		{Code: "writes_locked", Verdict: MayBlock, Effect: StopsWrites,
 			Means: "The primary has not failed, and is not replaced.",
-			Doc:   "Writes wait for a held or requested [global read lock](../operate/backups.md#a-backup-that-blocks-writes)"},
+			Doc:   "Writes wait for a held or requested [global read lock](../special/backup-locks.md#a-backup-that-blocks-writes)"},
 	}},
 	{"Replicas", []Entry{
 		{Code: "not_replicating", Verdict: MayBlock, Effect: KeepsOut, Traits: FollowsLostReplica | MayPass,
@@ -183,7 +183,7 @@ var Faults = []Group{
 			Command: "rejoin", Purpose: "when its present data is no longer needed, rejoin the server",
 			Offers: []Offer{rejoin},
 			Doc: "The server does not replicate. It [cannot rejoin](../runbooks/rejoin-refused.md#rejoin-refused), or an operator " +
-				"has [stopped or detached it](../runbooks/replication.md#replication-that-you-have-stopped)"},
+				"has [stopped or detached it](../runbooks/manual-changes.md#replication-that-you-have-stopped)"},
 		{Code: "unused_channel", Verdict: Harmless,
 			Doc: "An operator has left a stopped channel to another member on the primary. Remove it with the fault's statement, " +
 				"or start it"},
@@ -225,7 +225,7 @@ var Faults = []Group{
 			Doc: "The server has [transactions that the primary never had](../runbooks/errant.md)"},
 		{Code: "no_history", Verdict: Harmless, Traits: NeedsRebuild,
 			Offers: []Offer{howToRebuild},
-			Doc:    "The server was [restored](../operate/backups.md#after-restoring-a-backup) without `gtid_binlog_state`"},
+			Doc:    "The server was [restored](../special/restoring.md#after-restoring-a-backup) without `gtid_binlog_state`"},
 		{Code: "reused_gtids", Verdict: MayBlock, Traits: NeedsRebuild,
 			Explains: []string{"no_candidate", "replica_may_be_ahead"},
 			Offers: []Offer{
@@ -234,7 +234,7 @@ var Faults = []Group{
 					Text: "%[1]s. Or compare its tables with the primary's, and if they are equal, run: %[2]s"},
 			},
 			Doc: "The server has other transactions than the primary under the same GTIDs, or it [had a " +
-				"filter](../operate/failover.md#ineligible-servers). It is drained, and is not promoted or copied. Rebuild it, or " +
+				"filter](../special/successor.md#ineligible-servers). It is drained, and is not promoted or copied. Rebuild it, or " +
 				"compare its tables and use `rejoin --force`"},
 		{Code: "unlogged_rows", Verdict: MayBlock, Traits: NeedsRebuild | SeedOverrides,
 			Explains: []string{"no_candidate"},
@@ -245,16 +245,16 @@ var Faults = []Group{
 					Text: "%[1]s. Or make its tables equal to the primary's, and then run: %[2]s"},
 			},
 			Doc: "The server may differ from the primary by rows that were committed while a [binary log was " +
-				"closed](../runbooks/replication.md#a-closed-binary-log), or that a crash or a killed statement left in " +
-				"[non-transactional tables](../runbooks/rejoin-refused.md#non-transactional-tables). The replica is drained. " +
+				"closed](../runbooks/closed-binary-log.md), or that a crash or a killed statement left in " +
+				"[non-transactional tables](../special/myisam.md#one-applier-on-mysql). The replica is drained. " +
 				"Rebuild it, or make its tables equal and `rejoin --force`"},
 		{Code: "damaged_table", Verdict: MayBlock,
 			Explains: []string{"no_candidate"},
-			Doc: "A table is [marked as crashed](../runbooks/rejoin-refused.md#damaged-tables). The server is not promoted until " +
+			Doc: "A table is [marked as crashed](../special/myisam.md#damaged-tables). The server is not promoted until " +
 				"the table is repaired"},
 		{Code: "tables_unchecked", Verdict: Harmless,
 			Doc: "The monitor's account could not see the [non-transactional " +
-				"tables](../runbooks/rejoin-refused.md#non-transactional-tables) of a restarted former primary. Compare them and " +
+				"tables](../special/myisam.md) of a restarted former primary. Compare them and " +
 				"run `ack`, or rebuild the server"},
 		{Code: "writable_beside_primary", Verdict: MayBlock, Traits: NeverPlanned,
 			Causes: []string{"not_read_only", "fence_failed", "read_only_primary"},
@@ -275,7 +275,7 @@ var Faults = []Group{
 			Explains: []string{"replica_may_be_ahead"},
 			Doc:      "A delayed or filtered replica acknowledges, and could block a failover. Turn its semi-sync off"},
 		{Code: "replication_tls", Verdict: MayBeUnverifiable,
-			Doc: "A `replication_tls` key is [not in effect](../setup/servers.md#after-changing-the-configuration), which can " +
+			Doc: "A `replication_tls` key is [not in effect](../special/prepare.md#after-changing-the-configuration), which can " +
 				"leave the readiness unknown. Run `prepare` again"},
 		{Code: "semi_sync_plugin", Verdict: MayBlock,
 			Doc: "A MySQL replica lacks one of the two semi-sync plugins, and is not promoted. Run `prepare` again"},
@@ -286,10 +286,10 @@ var Faults = []Group{
 				"Run `prepare`"},
 		{Code: "drained", Verdict: MayBlock,
 			Doc: "An operator has [drained](../operate/maintenance.md#pauses-and-run-time-settings) the server, or it has a " +
-				"[filter](../operate/failover.md#ineligible-servers). Only `explain` uses this code"},
+				"[filter](../special/successor.md#ineligible-servers). Only `explain` uses this code"},
 		{Code: "external_source", Verdict: MayBlock, Traits: Lasting,
 			Explains: []string{"no_acknowledger"},
-			Doc:      "The server replicates from [outside the cluster](../operate/topology.md#external-replication)"},
+			Doc:      "The server replicates from [outside the cluster](../special/external-replication.md#external-replication)"},
 		{Code: "undone_elsewhere", Verdict: Harmless,
 			Doc: "[Readers outside the configuration](../operate/healing.md#other-readers-of-the-binary-log) may keep transactions " +
 				"that a flashback has undone. Check them, then run `lockstepctl ack`"},

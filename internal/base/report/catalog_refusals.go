@@ -39,7 +39,7 @@ var Refusals = []Group{
 			Doc: "The server is a [witness](../setup/layouts.md#a-witness-without-data), which never replicates and is never " +
 				"promoted"},
 		{Code: "external_default", Verdict: MayBlock, Traits: Lasting,
-			Doc: "The default channel has an [external source](../operate/topology.md#external-replication)"},
+			Doc: "The default channel has an [external source](../special/external-replication.md#external-replication)"},
 		{Code: "several_sources", Verdict: MayBlock,
 			Doc: "The server has several replication channels"},
 	}},
@@ -47,7 +47,7 @@ var Refusals = []Group{
 		{Code: "no_candidate", Verdict: MayBlock, Traits: FollowsLostReplica,
 			Doc: "[No server is eligible](../runbooks/no-failover.md#no_candidate)"},
 		{Code: "unfit", Verdict: MayBlock, Traits: Forcible,
-			Doc: "The named server is [ineligible](../operate/failover.md#ineligible-servers)"},
+			Doc: "The named server is [ineligible](../special/successor.md#ineligible-servers)"},
 		{Code: "login_refused", Verdict: MayBlock,
 			Doc: "The source has not accepted the replication account. Correct what the error names, or check " +
 				"`replication_password`"},
@@ -57,7 +57,7 @@ var Refusals = []Group{
 		{Code: "must_not", Verdict: MayBlock,
 			Doc: "The server has `promotion = \"must_not\"`"},
 		{Code: "detached", Verdict: MayBlock,
-			Doc: "The server had [stopped replicating](../operate/topology.md#detaching-a-replica), and was writable or had " +
+			Doc: "The server had [stopped replicating](../special/moving-replicas.md#detaching-a-replica), and was writable or had " +
 				"written, while the primary still served"},
 		{Code: "other_site", Verdict: MayBlock,
 			Doc: "The server is in another site, and `same_site_only` is set"},
@@ -66,13 +66,13 @@ var Refusals = []Group{
 		{Code: "no_binlog", Verdict: MayBlock, Traits: Lasting,
 			Doc: "The server lacks `log_bin` or `log_slave_updates`"},
 		{Code: "no_gtid", Verdict: MayBlock, Traits: Forcible | ForceMayLose,
-			Doc: "The server [does not replicate by GTID](../runbooks/no-failover.md#a-replica-without-gtids). Run `prepare` while " +
+			Doc: "The server [does not replicate by GTID](../runbooks/relay-log.md#a-replica-without-gtids). Run `prepare` while " +
 				"the primary runs. Only a failover, which cannot compare the server, can be forced"},
 		{Code: "filtered", Verdict: MayBlock,
 			Doc: "The server has a replication filter"},
 		{Code: "delayed", Verdict: MayBlock,
 			Doc: "The server is a delayed replica. End the delay so that it [keeps its relay " +
-				"log](../runbooks/no-failover.md#applying-a-relay-log)"},
+				"log](../runbooks/relay-log.md#applying-a-relay-log)"},
 		{Code: "until", Verdict: MayBlock,
 			Doc: "The server replicates with `UNTIL`"},
 		{Code: "joining", Verdict: MayBlock,
@@ -84,13 +84,13 @@ var Refusals = []Group{
 		{Code: "purged", Verdict: MayBlock, Traits: ForceMayLose,
 			Offers: []Offer{acceptLoss, howToRebuild},
 			Doc: "The server has purged binary logs that another server needs, or it [lacks transactions that the primary cannot " +
-				"send](../runbooks/replication.md#transactions-that-no-binary-log-has). `failover --force` loses those"},
+				"send](../runbooks/binary-logs.md#transactions-that-no-binary-log-has). `failover --force` loses those"},
 	}},
 	{"Failover", []Entry{
 		{Code: "not_safe_yet", Verdict: MayBlock, Traits: Forcible,
 			Doc: "The old primary may still run. Wait, or force if you know that it is down"},
 		{Code: "cannot_revoke", Verdict: MayBlock,
-			Doc: "`silent_primary_delay` [does not apply](../operate/failover.md#when-the-delay-does-not-apply). The failover " +
+			Doc: "`silent_primary_delay` [does not apply](../operate/tuning.md#when-the-delay-does-not-apply). The failover " +
 				"starts when the primary's locks have expired"},
 		{Code: "promoted_already", Verdict: MayBlock,
 			Doc: "Another server is writable and complete. Name it, or set it read-only"},
@@ -101,7 +101,7 @@ var Refusals = []Group{
 		{Code: "replica_ahead", Verdict: MayBlock, Traits: Forcible | ForceLoses,
 			Offers: []Offer{acceptLoss},
 			Doc: "A replica has more transactions, and [cannot pass them " +
-				"on](../runbooks/no-failover.md#a-delayed-replica-is-ahead)"},
+				"on](../runbooks/relay-log.md#a-delayed-replica-is-ahead)"},
 		{Code: "replica_ahead_down", Verdict: MayBlock, Traits: Forcible | ForceLoses,
 			Offers: []Offer{acceptLoss},
 			Doc:    "A replica that has more transactions is down. Start it; a restarted MariaDB keeps only what it had applied"},
@@ -115,7 +115,7 @@ var Refusals = []Group{
 		{Code: "relay_log", Verdict: MayBlock, Traits: Forcible,
 			Doc: "The candidate is still applying, and `relay_log = \"abort\"`. For a reset, rejoin or rebuild: a relay log that " +
 				"would be deleted has transactions that the primary lacks. [Apply them " +
-				"first](../runbooks/replication.md#relay-logs)"},
+				"first](../runbooks/reset.md#relay-logs)"},
 		{Code: "thrown_away", Verdict: MayBlock, Traits: Forcible | ForceLoses,
 			Offers: []Offer{acceptLoss},
 			Doc:    "A replica has discarded its relay log, and no reachable server has those transactions. Start the primary"},
@@ -179,7 +179,7 @@ var Refusals = []Group{
 			Doc: "Without `sync_binlog=1`, its tables may have changes that its binary log has lost. Rebuild it; force if its host " +
 				"did not crash"},
 		{Code: "binlogs_unread", Verdict: MayBlock, Traits: Forcible | Inconclusive | Unread | Temporary,
-			Doc: "The source's binary logs could not all be searched for [gaps](../runbooks/replication.md#a-gap-in-a-binary-log). " +
+			Doc: "The source's binary logs could not all be searched for [gaps](../runbooks/binary-logs.md#a-gap-in-a-binary-log). " +
 				"Repeat the command; purge a damaged file"},
 		{Code: "cycle", Verdict: MayBlock,
 			Doc: "The new source is below the replica"},
@@ -202,7 +202,7 @@ var Refusals = []Group{
 	}},
 	{"Rebuild and flashback", []Entry{
 		{Code: "no_rebuild_method", Verdict: MayBlock,
-			Doc: "A [rebuild](../operate/rebuild.md) needs an administrator's login. Give `-u admin -p`"},
+			Doc: "A [rebuild](../operate/topology.md#rebuild-a-server) needs an administrator's login. Give `-u admin -p`"},
 		{Code: "no_clone_plugin", Verdict: MayBlock,
 			Doc: "A MySQL server lacks the clone plugin. Run `prepare`"},
 		{Code: "no_salvage_dir", Verdict: MayBlock,
@@ -220,7 +220,7 @@ var Refusals = []Group{
 		{Code: "only_there", Verdict: MayBlock, Traits: Forcible | SeedOverrides,
 			Doc: "The server has transactions that the primary lacks. [Save them](../runbooks/errant.md) first"},
 		{Code: "filtered_rows", Verdict: MayBlock, Traits: Forcible | SeedOverrides,
-			Doc: "The server may have the only copy of filtered rows. [Save them](../operate/rebuild.md#filtered-rows) first"},
+			Doc: "The server may have the only copy of filtered rows. [Save them](../special/filters.md#filtered-rows) first"},
 		{Code: "data_unknown", Verdict: MayBlock, Traits: Forcible | Unanswered,
 			Doc: "The server does not answer, so it may have transactions that the primary lacks"},
 		{Code: "has_clients", Verdict: MayBlock, Traits: Forcible | SeedOverrides,

@@ -20,7 +20,7 @@ import (
 //
 // The offset of the last event is computed from the file's size. A change of binlog_checksum therefore looks like a crash,
 // and the server may log an error about a wrong offset for a file that has no Stop event. For the crashes that pass as
-// clean, see docs/runbooks/rejoin-refused.md#non-transactional-tables.
+// clean, see docs/special/myisam.md.
 
 const (
 	listBinlogs = "SHOW BINARY LOGS;SELECT @@GLOBAL.binlog_checksum AS algorithm"

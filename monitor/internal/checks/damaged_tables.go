@@ -173,7 +173,7 @@ func (c *damagedTables) objection(server string) topology.Fault {
 		return topology.Fault{}
 	case c.inherited[server] && !c.servers[server].searched:
 		return topology.Fault{Code: codeDamagedTable, Text: "the primary monitor has found a table on it that is marked as crashed",
-			Remedy: "see docs/runbooks/rejoin-refused.md#damaged-tables"}
+			Remedy: "see docs/special/myisam.md#damaged-tables"}
 	}
 	return c.faults[server]
 }

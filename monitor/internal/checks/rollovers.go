@@ -23,7 +23,7 @@ const (
 	// oldestBinlog opens one file, where SHOW BINARY LOGS would open all.
 	oldestBinlog = "SHOW BINLOG EVENTS LIMIT 1"
 	commitWaits  = "SHOW GLOBAL STATUS WHERE Variable_name REGEXP '^Rpl_semi_sync_(master|source)_tx_waits$'"
-	rolloverPage = " (docs/runbooks/replication.md#the-millionth-binary-log)"
+	rolloverPage = " (docs/runbooks/binary-logs.md#the-millionth-binary-log)"
 )
 
 // rollovers keeps the evidence.Rollover of each server. It queries only a server that has passed one and is not cleared.

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// revocation is the state of fencing by revoked acknowledgements: see docs/operate/failover.md#faster-failover-and-fencing.
+// revocation is the state of fencing by revoked acknowledgements: see docs/operate/tuning.md#faster-failover-and-fencing.
 type revocation struct {
 	// foreignHolder is set for good once another program has been seen to hold a server lock.
 	foreignHolder bool

@@ -248,7 +248,7 @@ func (k *Keeper) Faults(s *snapshot.Snapshot) (out []snapshot.Fault) {
 			out = append(out, snapshot.Fault{Code: "state_not_kept", Server: name,
 				Text: fmt.Sprintf("the server list could not be written to %s on %s: %s", k.table(), name, c.writeProblem),
 				Remedy: "the monitor will retry; if a privilege is missing, grant what lockstepctl grants --operate prints; " +
-					"for non-transactional tables, see docs/runbooks/rejoin-refused.md"})
+					"for non-transactional tables, see docs/special/myisam.md#one-applier-on-mysql"})
 		}
 	}
 	return slices.Concat(out, k.trustFaults(s), k.peerFaults(s), k.lostFaults())

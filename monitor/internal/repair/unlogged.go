@@ -46,7 +46,7 @@ func unloggedPrimaryFault(p *topology.Server, rows, statements string) snapshot.
 	return snapshot.Fault{Code: evidence.CodeReadOnlyPrimary, Server: p.Name,
 		Text: "the primary " + p.Name + " stays read-only, because no other server has " + rows,
 		Remedy: "to keep those rows, " + keep + ". To go on without them, name a replica in " +
-			"lockstepctl switchover SERVER --force (docs/runbooks/replication.md#a-closed-binary-log)"}
+			"lockstepctl switchover SERVER --force (docs/runbooks/closed-binary-log.md)"}
 }
 
 // unloggedFaults reports the servers that differ from the primary by unlogged rows.

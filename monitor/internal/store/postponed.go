@@ -115,7 +115,7 @@ func postponedFault(server string, why error) snapshot.Fault {
 			"the beginning or the end of a pause or a maintenance: %v", server, why),
 		Remedy: "wait: the monitor writes the state when the lock or the transaction has ended"}
 	if errors.Is(why, allowance.ErrNonTransactional) {
-		f.Remedy = "convert the tables to InnoDB, or give " + server + " one applier: see docs/runbooks/rejoin-refused.md"
+		f.Remedy = "convert the tables to InnoDB, or give " + server + " one applier: see docs/special/myisam.md#one-applier-on-mysql"
 	}
 	return f
 }

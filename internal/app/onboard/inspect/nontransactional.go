@@ -52,7 +52,7 @@ func FindNonTransactional(ctx context.Context, login Login) (found NonTransactio
 
 // Advice returns notes for the operator. Each statement is a note of its own, so that it can be copied.
 func (t NonTransactional) Advice(flavor topology.Flavor, autoRebuild bool) []string {
-	const runbook = "docs/runbooks/rejoin-refused.md#non-transactional-tables"
+	const runbook = "docs/special/myisam.md"
 	if t.err != nil {
 		return []string{fmt.Sprintf("the search for MyISAM and other non-transactional tables failed: %v; "+
 			"if there are very many tables, raise --timeout", t.err)}

@@ -74,7 +74,7 @@ func (p *planner) channelStep(c channel, r *topology.Replication, purpose string
 }
 
 func (p *planner) leaveAlone(s *Facts, r *topology.Replication, obstacle string, tls, formerTLS []string) {
-	const text = "The replication connection of %s was left alone because %s. To change it yourself, see docs/setup/servers.md."
+	const text = "The replication connection of %s was left alone because %s. To change it yourself, see docs/special/prepare.md."
 	if r.UsesGTID {
 		p.note(text, s.Name, obstacle)
 	} else {

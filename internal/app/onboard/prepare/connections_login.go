@@ -61,7 +61,7 @@ func (p *planner) logins() {
 		link.UsesGTID, then.Acknowledges, c.replica = true, s.Acknowledges || p.acknowledgesNow(s), &then
 		if obstacle := p.loginObstacle(s, c); obstacle != "" {
 			p.note("%s keeps replicating as %q, so its login as %q is untried, because %s. "+
-				"To change it yourself, see docs/setup/servers.md.", s.Name, r.User, user, obstacle)
+				"To change it yourself, see docs/special/prepare.md.", s.Name, r.User, user, obstacle)
 			continue
 		}
 		var checks, actions []Action

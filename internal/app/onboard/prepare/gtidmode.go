@@ -18,7 +18,7 @@ func (p *planner) gtidMode() error {
 	}
 	if obstacle := p.gtidModeObstacle(); obstacle != "" {
 		return fmt.Errorf("gtid_mode must be turned on for all servers together, but %s; "+
-			"change that, or turn gtid_mode on yourself (docs/setup/servers.md)", obstacle)
+			"change that, or turn gtid_mode on yourself (docs/special/prepare.md)", obstacle)
 	}
 	p.warnOfEarlierGTIDs()
 	p.unfinished = p.awaitsDelayed()

@@ -76,7 +76,7 @@ func (f *Facts) restartDiscards() bool {
 func startRemedy(s *Facts) string {
 	for i := range s.Replication {
 		if attach.StartDiscards(&s.Server.Server, &s.Replication[i]) {
-			return "starting it would discard its relay log, so follow docs/runbooks/no-failover.md#applying-a-relay-log"
+			return "starting it would discard its relay log, so follow docs/runbooks/relay-log.md#applying-a-relay-log"
 		}
 	}
 	return "start or repair its replication (SHOW REPLICA STATUS)"

@@ -141,7 +141,7 @@ func (c channel) verifyRefetch() []Action {
 	resends := Action{"-- verify that " + c.source.Name + " has all transactions of its relay log", func(context.Context, *session) error {
 		if only := link.Received.Without(c.source.BinlogState); !only.IsEmpty() {
 			return fmt.Errorf("%s lacks %s, which starting the replica would discard; "+
-				"see docs/runbooks/no-failover.md#applying-a-relay-log", c.source.Name, only)
+				"see docs/runbooks/relay-log.md#applying-a-relay-log", c.source.Name, only)
 		}
 		return nil
 	}}

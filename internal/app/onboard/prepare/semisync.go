@@ -102,7 +102,7 @@ func (p *planner) primaryWrites() {
 	case source == nil && len(s.Replication) > 0:
 		if weak { // if its source is the real primary, a transaction here would be errant
 			p.manual("%s replicates from %s. If that is the primary, add it to the configuration. "+
-				"If not, turn semi-sync on yourself: docs/setup/servers.md.", s.Name, s.Replication[0].Address())
+				"If not, turn semi-sync on yourself: docs/special/prepare.md.", s.Name, s.Replication[0].Address())
 		}
 	case weak:
 		p.enableSemiSync()
