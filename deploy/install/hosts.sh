@@ -1,10 +1,13 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of deployments.sh
 # Sourced by deployments.sh: tests what the manual and the role do to a host.
 
-# use_socket HOST runs the server as the packages do that enable both socket units.
+# use_socket HOST runs the server as the packages do that enable its socket units. Debian 12 has no extra socket.
 use_socket() {
 	eventually on "$1" systemctl is-active mariadb
-	on "$1" sh -c 'systemctl stop --quiet mariadb && systemctl enable --quiet --now mariadb.socket mariadb-extra.socket && systemctl start mariadb'
+	on "$1" sh -ec 'systemctl stop --quiet mariadb
+		systemctl enable --quiet --now mariadb.socket
+		[ ! -e /lib/systemd/system/mariadb-extra.socket ] || systemctl enable --quiet --now mariadb-extra.socket
+		systemctl start mariadb'
 }
 
 server_processes() {
