@@ -31,7 +31,7 @@ lockstep_upgrade_time: "{{ '%02d:00 UTC' | format((4 + lockstep_hosts.index(inve
 lockstep_settings: {}
 
 # Further tables for lockstep.toml, such as [[hook]]. The role reloads the monitors; docs/operate/upgrading.md lists
-# the keys that need a restart instead. For mail, install the script from docs/setup/monitoring.md on each host, and set:
+# the keys that need a restart instead. For mail (docs/setup/monitoring.md#mail), install curl on each host, and set:
 #
 # lockstep_extra_config: |
 #   [[hook]]
