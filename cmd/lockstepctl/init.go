@@ -73,6 +73,11 @@ func initCommand(a *app) *cobra.Command {
 		if a.output != formatTable || a.config != "" {
 			return usagef("init prints TOML and takes neither --output nor --config; redirect it: >lockstep.toml")
 		}
+		if cmd.Flags().Changed("remote") && f.maxscale == "" {
+			if err := f.checkRemote(); err != nil {
+				return err
+			}
+		}
 		if f.secrets != "" && !filepath.IsAbs(f.secrets) {
 			f.savedIn = a.outputDir(f.secrets, ".")
 		}
@@ -81,11 +86,6 @@ func initCommand(a *app) *cobra.Command {
 		}
 		if f.maxscale != "" {
 			return a.convertMaxScale(cmd, f)
-		}
-		if cmd.Flags().Changed("remote") {
-			if err := f.checkRemote(); err != nil {
-				return err
-			}
 		}
 		file, err := a.discover(cmd.Context(), f)
 		if err != nil {
@@ -97,17 +97,17 @@ func initCommand(a *app) *cobra.Command {
 }
 
 func (f *initFlags) checkRemote() error {
-	if f.secrets == "" || f.remote == "" {
+	if f.secrets == "" || f.remote == "" || strings.HasPrefix(f.remote, "-") { // without a directory, it takes the next flag
 		return usagef("--remote needs a directory for the hosts' files and another for the CA's key, as in --secrets etc --remote .")
 	}
-	if err := f.remoteFiles().Check(); err != nil {
+	r := discover.Remote{Shared: f.secrets, Private: f.remote}
+	if err := absolute(&r.Shared, &r.Private); err != nil {
+		return err
+	}
+	if err := r.Check(); err != nil {
 		return usagef("--remote: %v", err)
 	}
 	return nil
-}
-
-func (f *initFlags) remoteFiles() *discover.Remote {
-	return &discover.Remote{Shared: f.secrets, Private: f.remote}
 }
 
 // outputDir returns the candidate that holds the file to which standard output is redirected, or "".
@@ -181,7 +181,7 @@ func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err e
 		}
 	}
 	if f.remote != "" {
-		o.Remote = f.remoteFiles()
+		o.Remote = &discover.Remote{Shared: f.secrets, Private: f.remote}
 		notes, err := o.Remote.Write(cluster.Hosts())
 		if err != nil {
 			return file, fmt.Errorf("--remote: %w", err)

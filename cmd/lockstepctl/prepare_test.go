@@ -283,6 +283,7 @@ func TestInitBadInput(t *testing.T) {
 		"--tls=yes":               "verify-identity",
 		"--output=json":           "prints TOML",
 		"--remote=":               "--secrets etc --remote .",
+		"--remote=--standby":      "--secrets etc --remote .",
 		"--remote=" + secrets:     "name a directory outside it",
 	} {
 		r := ctl(t, append(good, arg)...)

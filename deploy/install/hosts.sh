@@ -30,8 +30,8 @@ prepares_hosts() {
 	"$@"
 	[ "$(server_processes)" = "$before" ] || fail "a server was restarted"
 	for host in $hosts; do
-		for unit in mariadb.socket mariadb-extra.socket; do
-			[ "$(on "$host" systemctl show --value -p LoadState -p ActiveState $unit)" = $'masked\ninactive' ] || fail "$host has $unit"
+		for unit in mariadb.socket $(on "$host" find /lib/systemd/system -name mariadb-extra.socket -printf %f); do
+			[ "$(on "$host" systemctl show --value -p LoadState -p ActiveState "$unit")" = $'masked\ninactive' ] || fail "$host has $unit"
 		done
 		upgrades_at "$host" "0$((3 + ${host#db})):00"
 	done

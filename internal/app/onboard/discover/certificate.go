@@ -83,8 +83,8 @@ func (r Remote) checkCertificate(hosts []string) (notes []string, err error) {
 		}
 	}
 	if len(missing) > 0 {
-		notes = append(notes, fmt.Sprintf("%s was kept, and is not valid for %s. To get a certificate for all hosts, remove it and run init again.",
-			certFile, strings.Join(missing, ", ")))
+		notes = append(notes, fmt.Sprintf("%s was kept, and is not valid for %s. To sign another, see "+
+			"docs/operate/certificates.md#the-certificate-of-init.", certFile, strings.Join(missing, ", ")))
 	}
 	return notes, nil
 }
