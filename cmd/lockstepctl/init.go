@@ -62,7 +62,7 @@ func initCommand(a *app) *cobra.Command {
 			"MaxScale's accounts are kept, and --secrets copies their passwords to files.",
 		Example: "  lockstepctl init -h db1 -u admin -p --secrets . >lockstep.toml\n" +
 			"  lockstepctl init --from db1,db2,db3 -u admin -p --secrets . >lockstep.toml\n" +
-			"  lockstepctl init --from db1,db2,db3 -u admin -p --secrets etc --remote . >etc/lockstep.toml\n" +
+			"  lockstepctl init --from db1,db2,db3 -u admin -p --secrets etc --remote . >etc/lockstep.toml   # after mkdir etc\n" +
 			"  lockstepctl init --maxscale /etc/maxscale.cnf --secrets . >lockstep.toml",
 	}
 	f.add(cmd)

@@ -107,7 +107,7 @@ var Faults = []Group{
 			Doc: "The [state table](../start/how-it-works.md#glossary) cannot be read or written. Pauses and blocks apply to this " +
 				"monitor only, and rebuilds and rejoins can be refused. Check the monitor's privileges. On a MySQL replica, the " +
 				"write also waits for locks, long transactions and writes to [non-transactional " +
-				"tables](../special/myisam.md#converting-the-tables)"},
+				"tables](../special/myisam.md#one-applier-on-mysql)"},
 		{Code: "state_not_read", Verdict: MayBlock,
 			Explains: []string{"not_checked"},
 			Doc:      "A new primary monitor has not read the state table yet. Until then, it only keeps replicas read-only"},
@@ -246,7 +246,7 @@ var Faults = []Group{
 			},
 			Doc: "The server may differ from the primary by rows that were committed while a [binary log was " +
 				"closed](../runbooks/closed-binary-log.md), or that a crash or a killed statement left in " +
-				"[non-transactional tables](../special/myisam.md#one-applier-on-mysql). The replica is drained. " +
+				"[non-transactional tables](../special/myisam.md#after-a-crash-of-the-primary). The replica is drained. " +
 				"Rebuild it, or make its tables equal and `rejoin --force`"},
 		{Code: "damaged_table", Verdict: MayBlock,
 			Explains: []string{"no_candidate"},

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/draft"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const httpPort = "8990"
@@ -50,6 +51,11 @@ func (r Remote) Check() error {
 	if below, err := filepath.Rel(resolved(r.Shared), resolved(r.Private)); err == nil && filepath.IsLocal(below) {
 		return fmt.Errorf("%s would be copied to the hosts with %s; name a directory outside it for the CA's key", r.Private, r.Shared)
 	}
+	for _, name := range []string{caKeyFile, readTokenFile} {
+		if _, err := os.Lstat(r.shared(name)); err == nil {
+			return fmt.Errorf("%s would be copied to the hosts; move it to %s", r.shared(name), r.Private)
+		}
+	}
 	return nil
 }
 
@@ -64,7 +70,7 @@ func resolved(path string) string {
 	return path
 }
 
-// Write creates the files that do not exist yet, and changes no other. The notes name kept files that do not suit the hosts.
+// Write creates the files that do not exist yet, and changes no other. The notes say which files do not suit the hosts.
 func (r Remote) Write(hosts []string) (notes []string, err error) {
 	if err := r.writeTokens(); err != nil {
 		return nil, err
@@ -76,6 +82,10 @@ func (r Remote) Write(hosts []string) (notes []string, err error) {
 	}
 	if notes, err = r.checkCertificate(hosts); err != nil {
 		return nil, err
+	}
+	if i := slices.IndexFunc(hosts, topology.Loopback); i >= 0 {
+		notes = append(notes, fmt.Sprintf("Other hosts cannot reach a monitor at %s. Give --from the names by which they know the servers.",
+			hosts[i]))
 	}
 	more, err := r.writeClientFile(hosts)
 	return append(notes, more...), err

@@ -164,7 +164,8 @@ func TestRemoteUsesTheOperatorsCertificate(t *testing.T) {
 	testcert.Issue(t, ca, "monitor", 2, ca.NotAfter).Write(t, r.Shared)
 	notes, err := r.Write([]string{"127.0.0.1"})
 	require.NoError(t, err)
-	require.Empty(t, notes)
+	require.Len(t, notes, 1)
+	require.Contains(t, notes[0], "Other hosts cannot reach a monitor at 127.0.0.1.")
 	require.NoFileExists(t, r.private("ca.key"))
 }
 
@@ -190,6 +191,8 @@ func TestRemotePrivateDirectoryIsOutside(t *testing.T) {
 		err := Remote{Shared: filepath.Join(dir, "etc"), Private: filepath.Join(dir, private)}.Check()
 		require.Equal(t, outside, err == nil, private)
 	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "etc", "ca.key"), nil, 0o600))
+	require.ErrorContains(t, Remote{Shared: filepath.Join(dir, "etc"), Private: dir}.Check(), "ca.key would be copied to the hosts")
 }
 
 func TestHostsAreDistinct(t *testing.T) {
