@@ -34,7 +34,8 @@ func TestShownTablesHaveCurrentColumns(t *testing.T) {
 	t.Parallel()
 	padding := regexp.MustCompile(` +`)
 	golden := strings.Split(padding.ReplaceAllString(goldenOutput(t), " "), "\n")
-	headers := regexp.MustCompile(`\$ lockstepctl (?:list servers|history)\n(.*)`).FindAllStringSubmatch(read(t, "reference/commands.md"), -1)
+	page := read(t, "reference/commands.md")
+	headers := regexp.MustCompile(`\$ lockstepctl (?:list servers|history)\n(.*)`).FindAllStringSubmatch(page, -1)
 	require.NotEmpty(t, headers)
 	for _, header := range headers {
 		require.Contains(t, golden, padding.ReplaceAllString(header[1], " "))

@@ -79,7 +79,8 @@ func TestMailScriptSendsAnyText(t *testing.T) {
 
 func TestMailScriptPassesOptionsToCurl(t *testing.T) {
 	script := "curl() { printf '<%s>' \"$@\"; }\n" + read(t, "../deploy/hooks/mail.sh")
-	out, err := exec.CommandContext(t.Context(), "sh", "-c", script, "mail.sh", "smtp://unused", "a@b", "c@d", "--netrc-file", "a b").Output()
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", script, "mail.sh", "smtp://unused", "a@b", "c@d", "--netrc-file", "a b")
+	out, err := cmd.Output()
 	require.NoError(t, err)
 	require.Contains(t, string(out), "<--mail-rcpt><c@d><--netrc-file><a b>")
 }

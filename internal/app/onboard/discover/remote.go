@@ -131,7 +131,8 @@ func (r Remote) writeClientFile(hosts []string) (notes []string, err error) {
 		return nil, err
 	}
 	if missing := slices.DeleteFunc(urls, func(url string) bool { return slices.Contains(kept.Servers, url) }); len(missing) > 0 {
-		notes = append(notes, fmt.Sprintf("%s was kept, and does not list %s. Add every lockstepd to it.", clientFile, strings.Join(missing, ", ")))
+		notes = append(notes, fmt.Sprintf("%s was kept, and does not list %s. Add every lockstepd to it.",
+			clientFile, strings.Join(missing, ", ")))
 	}
 	return notes, nil
 }

@@ -61,7 +61,8 @@ func filesIn(t *testing.T, dirs ...string) map[string]string {
 func TestRemoteKeepsPrivateFilesFromTheHosts(t *testing.T) {
 	r := writtenRemote(t)
 	shared, private := filesIn(t, r.Shared), filesIn(t, r.Private)
-	require.Equal(t, []string{"ca.pem", "cert.pem", "key.pem", "lockstepctl.toml", "operate.token", "tokens"}, slices.Sorted(maps.Keys(shared)))
+	require.Equal(t, []string{"ca.pem", "cert.pem", "key.pem", "lockstepctl.toml", "operate.token", "tokens"},
+		slices.Sorted(maps.Keys(shared)))
 	require.Equal(t, []string{"ca.key", "read.token"}, slices.Sorted(maps.Keys(private)))
 	for _, text := range shared {
 		require.NotContains(t, text, private["ca.key"])
@@ -187,7 +188,9 @@ func TestRemotePrivateDirectoryIsOutside(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "etc"), 0o700))
 	require.NoError(t, os.Symlink("etc", filepath.Join(dir, "link")))
-	for private, outside := range map[string]bool{".": true, "etc2": true, "etc": false, "etc/new/ca": false, "link": false, "link/new": false} {
+	for private, outside := range map[string]bool{
+		".": true, "etc2": true, "etc": false, "etc/new/ca": false, "link": false, "link/new": false,
+	} {
 		err := Remote{Shared: filepath.Join(dir, "etc"), Private: filepath.Join(dir, private)}.Check()
 		require.Equal(t, outside, err == nil, private)
 	}
