@@ -97,10 +97,11 @@ func forecastWithout(s Sight, lost []int) Forecast {
 	}
 	sel.needAccount(k)
 	for _, r := range k.refusals {
+		server := "" // during an outage, a refusal concerns the whole cluster
 		if assumed != nil {
-			r.Remedy = beforeTheFailure(r, s.Servers[s.Primary].Name)
+			server, r.Remedy = k.serverOf(r), beforeTheFailure(r, s.Servers[s.Primary].Name)
 		}
-		f.add("", topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
+		f.add(server, topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
 	}
 	return f
 }

@@ -43,6 +43,8 @@ type checks struct {
 	force     bool
 	refusals  []Refusal
 	overrides []string
+	// objections are the refusals and overrides that package evidence has raised.
+	objections []evidence.Reason
 	// lossy is set if an operator has forced a successor though other replicas have more.
 	lossy bool
 	// mayLose is set if transactions may be lost, for that or any other reason.
@@ -74,6 +76,15 @@ func (k *checks) object(reasons ...evidence.Reason) {
 		}
 		add(r.Code, r.Remedy, "%s", r.Text)
 	}
+	k.objections = append(k.objections, reasons...)
+}
+
+// serverOf returns the server that causes a refusal, or "" if that is not known.
+func (k *checks) serverOf(r Refusal) string {
+	if i := slices.IndexFunc(k.objections, func(o evidence.Reason) bool { return o.Code == r.Code && o.Text == r.Text }); i >= 0 {
+		return k.objections[i].Server
+	}
+	return ""
 }
 
 // unfit adds the defects of a server that is to be promoted.

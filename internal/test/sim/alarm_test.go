@@ -24,10 +24,15 @@ type mailbox struct {
 func withMailbox(t *testing.T, name string, test func(*testing.T, *cluster, *mailbox)) {
 	t.Helper()
 	onBothFlavors(t, name, func(t *testing.T, c *cluster) {
-		box := &mailbox{t: t, c: c, derivers: map[*instance]*events.Deriver{}, firstAt: map[string]time.Duration{}}
-		box.expect(time.Second)
-		test(t, c, box)
+		test(t, c, newMailbox(t, c))
 	})
+}
+
+func newMailbox(t *testing.T, c *cluster) *mailbox {
+	t.Helper()
+	box := &mailbox{t: t, c: c, derivers: map[*instance]*events.Deriver{}, firstAt: map[string]time.Duration{}}
+	box.expect(time.Second)
+	return box
 }
 
 // expect lets time pass, requires exactly these mails, and returns their texts.
@@ -163,4 +168,20 @@ func TestAlarmIsSilentWhileHostsRebootInTurn(t *testing.T) {
 			box.expect(4*time.Minute + 20*time.Second)
 		}
 	})
+}
+
+// With five servers, a failover is blocked only by what the silent replica may have received. The alarm for that blocker can come first.
+func TestSilentAcknowledgerIsOneProblem(t *testing.T) {
+	t.Parallel()
+	d := NewDrill(t, 5)
+	box := newMailbox(t, d.c)
+	d.c.byName("s4").freeze(forGood)
+	box.expect(2*time.Minute, "alarm s4")
+	for _, name := range []string{"m1", "m2"} {
+		v := d.View(name).WithReport()
+		require.Len(t, v.Readiness.Blockers, 1)
+		require.Equal(t, "acknowledger_down s4", v.Readiness.Blockers[0].Code+" "+v.Readiness.Blockers[0].Server)
+		require.Len(t, v.Diagnoses, 1)
+		require.Equal(t, "down s4", v.Diagnoses[0].Code+" "+v.Diagnoses[0].Server)
+	}
 }
