@@ -46,7 +46,7 @@ const (
 	// mariadbLocks needs the plugin metadata_lock_info. MariaDB does not show who has a temporary table.
 	mariadbLocks = "SELECT THREAD_ID, 0 FROM information_schema.METADATA_LOCK_INFO"
 	// mysqlLocks takes the IDs as a JSON array, because the account may not read the table that maps threads to connections,
-	// and a condition for the locks.
+	// and a condition for the locks. PS_THREAD_ID searches all connections, so the array must have only those of this daemon.
 	mysqlLocks = "SELECT id, 0 FROM JSON_TABLE('%s', '$[*]' COLUMNS(id BIGINT UNSIGNED PATH '$')) AS idle" +
 		" WHERE PS_THREAD_ID(id) IN (SELECT OWNER_THREAD_ID FROM " + mysqldialect.LockTable + " WHERE %s)"
 	mysqlTemporaryTables = "SELECT ID, 0 FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES WHERE PURPOSE='USER'"
@@ -78,20 +78,24 @@ func portActivities(c config.Cluster) func(string) (forward.ActivityReader, erro
 // greetingID returns the bits of a connection ID that a greeting has.
 func greetingID(id uint64) uint32 { return uint32(id & math.MaxUint32) }
 
-// sessionStates are by greetingID.
+// sessionStates has an entry for each connection that was asked about, by greetingID.
 type sessionStates map[uint32]forward.SessionState
 
 func (s sessionStates) add(listed ages, a forward.Activity) {
 	for id, age := range listed {
-		state := s[greetingID(id)]
-		state.Activity, state.Age = max(state.Activity, a), max(state.Age, age)
-		s[greetingID(id)] = state
+		if state, asked := s[greetingID(id)]; asked {
+			state.Activity, state.Age = max(state.Activity, a), max(state.Age, age)
+			s[greetingID(id)] = state
+		}
 	}
 }
 
 // Read asks what the connections hold last: one that was asleep before cannot take anything without a request.
-func (r *activityReader) Read(ctx context.Context) (map[uint32]forward.SessionState, error) {
+func (r *activityReader) Read(ctx context.Context, ids []uint32) (map[uint32]forward.SessionState, error) {
 	found := sessionStates{}
+	for _, id := range ids {
+		found[id] = forward.SessionState{}
+	}
 	idle, err := r.addConnections(ctx, found)
 	if err != nil {
 		return nil, err
@@ -107,7 +111,7 @@ func (r *activityReader) Read(ctx context.Context) (map[uint32]forward.SessionSt
 	return found, nil
 }
 
-// addConnections reads the process list, and returns the connections that are asleep.
+// addConnections reads the process list, and returns those of the connections in found that are asleep.
 func (r *activityReader) addConnections(ctx context.Context, found sessionStates) (ids []uint64, err error) {
 	rows, err := r.QueryContext(ctx, processlist.Show)
 	if err != nil {
@@ -137,7 +141,8 @@ func (r *activityReader) addConnections(ctx context.Context, found sessionStates
 		if err := rows.Scan(cells...); err != nil {
 			return nil, err
 		}
-		switch {
+		switch _, asked := found[greetingID(id)]; {
+		case !asked:
 		case command.String == "Sleep":
 			found[greetingID(id)], ids = forward.SessionState{Activity: forward.Idle}, append(ids, id)
 		case state.String == "User lock":

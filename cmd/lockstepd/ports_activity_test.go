@@ -34,8 +34,8 @@ func testActivities(t *testing.T, version string) {
 	shows := func(id uint32, want forward.Activity, what any) {
 		t.Helper()
 		eventually(t, fmt.Sprintf("%q", what), func() bool {
-			found, err := reader.Read(context.Background())
-			return err == nil && found[id].Activity == want
+			found, err := reader.Read(context.Background(), []uint32{id})
+			return err == nil && len(found) == 1 && found[id].Activity == want
 		})
 	}
 	after := func(want forward.Activity, statements ...string) {
@@ -102,7 +102,7 @@ func TestActivitiesWithoutPerformanceSchema(t *testing.T) {
 	} {
 		execute(t, conn, "BEGIN", statement)
 		eventually(t, statement, func() bool {
-			found, err := reader.Read(t.Context())
+			found, err := reader.Read(t.Context(), []uint32{id})
 			return err == nil && found[id].Activity == want
 		})
 	}

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -32,7 +34,7 @@ func TestDrainAvoidsTheStatusBesideALargeStatement(t *testing.T) {
 		execute(t, conn, statements...)
 		var found map[uint32]forward.SessionState
 		eventually(t, "the connection sleeps", func() bool {
-			found, err = reader.Read(t.Context())
+			found, err = reader.Read(t.Context(), []uint32{id})
 			return err == nil && !found[id].Running
 		})
 		require.Equal(suite.Safety(t), want, found[id].Activity, statements)
@@ -90,7 +92,7 @@ func TestDrainsListTransactionsBesideATruncatedStatus(t *testing.T) {
 				var reads errgroup.Group
 				for i, reader := range readers {
 					reads.Go(func() (err error) {
-						found[i], err = reader.Read(t.Context())
+						found[i], err = reader.Read(t.Context(), slices.Collect(maps.Keys(want)))
 						return err
 					})
 				}

@@ -34,8 +34,8 @@ type SessionState struct {
 
 // ActivityReader queries one server on a connection that it keeps open.
 type ActivityReader interface {
-	// Read returns the states by connection ID.
-	Read(ctx context.Context) (map[uint32]SessionState, error)
+	// Read returns the states of the connections with these IDs.
+	Read(ctx context.Context, ids []uint32) (map[uint32]SessionState, error)
 	Close() error
 }
 
@@ -49,7 +49,7 @@ type activities struct {
 	failures int
 }
 
-// read returns nil if the server does not tell.
+// read returns the states of the link's connections, or nil if the server does not tell.
 func (a *activities) read() (found map[uint32]SessionState) {
 	if a.f.now() < a.retryAt {
 		return nil
@@ -62,7 +62,7 @@ func (a *activities) read() (found map[uint32]SessionState) {
 		a.reader, err = settings.ReadActivities(a.link.address)
 	}
 	if err == nil {
-		found, err = a.reader.Read(ctx)
+		found, err = a.reader.Read(ctx, a.link.drainer.connectionIDs())
 	}
 	if err == nil {
 		a.failures = 0

@@ -51,6 +51,13 @@ func (d *drainer) list() []*session {
 	return slices.Collect(maps.Keys(d.sessions))
 }
 
+func (d *drainer) connectionIDs() (ids []uint32) {
+	for _, s := range d.list() {
+		ids = append(ids, s.id)
+	}
+	return ids
+}
+
 // review renews the orders of all links. The caller holds f.mu.
 func (f *Forwarder) review() {
 	now, current := f.now(), f.current.Load()

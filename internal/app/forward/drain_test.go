@@ -21,7 +21,7 @@ import (
 // sameActivity answers for all connections of the rig, whose ID is zero.
 type sameActivity func() Activity
 
-func (a sameActivity) Read(context.Context) (map[uint32]SessionState, error) {
+func (a sameActivity) Read(context.Context, []uint32) (map[uint32]SessionState, error) {
 	activity := a()
 	return map[uint32]SessionState{0: {Activity: activity, Running: activity == Busy}}, nil
 }

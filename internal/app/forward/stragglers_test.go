@@ -27,7 +27,7 @@ type changingState struct {
 	delay time.Duration
 }
 
-func (c *changingState) Read(context.Context) (map[uint32]SessionState, error) {
+func (c *changingState) Read(context.Context, []uint32) (map[uint32]SessionState, error) {
 	time.Sleep(c.delay)
 	if state := c.Load(); state != nil {
 		return map[uint32]SessionState{0: *state}, nil
