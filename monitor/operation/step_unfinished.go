@@ -42,13 +42,17 @@ func (openWork) poll(x *execution) result {
 		waited := x.s.Now() - w.firstAt
 		open := activeWork(x)
 		w.awaited = workload.StillAwaited(w.awaited, open, waited)
-		if len(w.awaited) == 0 && waited > time.Second && !w.repeated && !x.late {
+		if len(w.awaited) == 0 && w.sawLongWork() && !w.repeated && !x.late {
 			w.awaited, w.firstAt, w.repeated = open, x.s.Now(), true
 		}
 		w.lastAt, w.over = x.s.Now(), len(w.awaited) == 0 || x.late
 	}
 	return result{status: busy, detail: w.remaining()}
 }
+
+// sawLongWork reports whether the previous look still found work after a second. On a distant or busy primary, the looks alone
+// can take that long.
+func (w *openWorkState) sawLongWork() bool { return w.lastAt-w.firstAt > time.Second }
 
 func (w *openWorkState) remaining() string {
 	if len(w.awaited) == 0 {

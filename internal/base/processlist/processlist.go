@@ -89,7 +89,7 @@ const (
 var substitutes = []substitute{
 	{"PROCESSLIST", Show, []string{"ID" + number, "USER" + text, "HOST" + text, "COMMAND" + text, "TIME" + number, "STATE" + text, "INFO" + text}, connections},
 	{"INNODB_TRX", ShowStatus, []string{"trx_tables_in_use" + number, "trx_rows_locked" + number,
-		"trx_rows_modified" + number, "trx_mysql_thread_id" + number, ageColumn + number}, transactions},
+		"trx_rows_modified" + number, "trx_mysql_thread_id" + number, ageColumn + number, "trx_id" + number}, transactions},
 }
 
 func (s substitute) table() string { return "information_schema." + s.name }

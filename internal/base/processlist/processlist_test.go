@@ -47,6 +47,9 @@ func TestQueriesGiveTheSameAnswersBesideUnconvertibleStatements(t *testing.T) {
 		"SELECT USER FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^select sleep' AND STATE='User sleep' AND TIME>=0": {user},
 	}
 
+	transactionID := "SELECT trx_id FROM information_schema.INNODB_TRX WHERE trx_mysql_thread_id=" + writer
+	want[transactionID] = []string{s.MustQuery(t, transactionID)}
+
 	for _, text := range []string{"'plain'", "'😀'", "_binary'\xff\xfe\\0\\'\"'"} {
 		var running sync.WaitGroup
 		running.Go(func() { _ = sleeper.Exec(t.Context(), "SELECT SLEEP(600), "+text+" FROM d.t") })

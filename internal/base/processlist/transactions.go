@@ -24,7 +24,7 @@ func OnlyLasting(sql string) string {
 	return strings.ReplaceAll(sql, table, "(SELECT * FROM "+table+" WHERE "+serversql.TransactionAge+">=2) AS lasting")
 }
 
-var transaction = regexp.MustCompile(`(?m)^---TRANSACTION \d+, (?:ACTIVE( \(PREPARED\))?(?: (\d+) sec)?|COMMITTED).*\n` +
+var transaction = regexp.MustCompile(`(?m)^---TRANSACTION (\d+), (?:ACTIVE( \(PREPARED\))?(?: (\d+) sec)?|COMMITTED).*\n` +
 	`(?:mysql tables in use (\d+).*\n)?` +
 	`(?:(?:[A-Z ]*\d+ lock struct\(s\), heap size \d+, (\d+) row lock\(s\))?(?:, undo log entries (\d+))?\n)?` +
 	`(?:MySQL thread id (\d+),)?`)
@@ -34,12 +34,12 @@ var transaction = regexp.MustCompile(`(?m)^---TRANSACTION \d+, (?:ACTIVE( \(PREP
 func transactions(shown *sqlrows.Table, _ string) (rows [][]*string, complete bool) {
 	status := shown.Row(0).String("Status")
 	for _, m := range transaction.FindAllStringSubmatch(status, -1) {
-		prepared, age, tables, locked, modified, connection := m[1] != "", m[2], m[3], m[4], m[5], m[6]
+		id, prepared, age, tables, locked, modified, connection := m[1], m[2] != "", m[3], m[4], m[5], m[6], m[7]
 		if connection == "" && !prepared {
 			continue
 		}
 		var row []*string
-		for _, n := range []string{tables, locked, modified, connection, age} {
+		for _, n := range []string{tables, locked, modified, connection, age, id} {
 			row = append(row, new(cmp.Or(n, "0")))
 		}
 		rows = append(rows, row)

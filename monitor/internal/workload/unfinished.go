@@ -22,8 +22,10 @@ const CacheRest = 110 * time.Millisecond
 const old = 3 * time.Second
 
 const (
-	openTransactions = "SELECT trx_mysql_thread_id AS ID, " + serversql.TransactionAge + " AS age FROM information_schema.INNODB_TRX"
-	openStatements   = "SELECT ID, TIME AS age FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query','Execute')" +
+	// Until a transaction writes or locks a row, its ID is zero or a memory address with bit 48 set.
+	openTransactions = "SELECT trx_mysql_thread_id AS ID, IF(trx_id<1<<48,trx_id,0) AS write_id, " + serversql.TransactionAge +
+		" AS age FROM information_schema.INNODB_TRX"
+	openStatements = "SELECT ID, TIME AS age FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query','Execute')" +
 		" AND COALESCE(STATE,'')<>'User lock'"
 	idleReaders = "SELECT ID, TIME AS age FROM information_schema.PROCESSLIST WHERE COMMAND='Sleep' AND TIME>0" +
 		" AND ID IN (SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_rows_modified=0)"
@@ -33,9 +35,12 @@ const (
 	mariadbLockHolders = "SELECT DISTINCT THREAD_ID AS ID FROM information_schema.METADATA_LOCK_INFO" +
 		" WHERE LOCK_TYPE='User lock' AND TABLE_SCHEMA" + foreignName +
 		" OR LOCK_MODE IN ('MDL_SHARED_READ_ONLY','MDL_SHARED_NO_READ_WRITE')"
-	mysqlLockHolders = "SELECT ID FROM information_schema.PROCESSLIST WHERE PS_THREAD_ID(ID) IN (SELECT OWNER_THREAD_ID FROM " +
-		mysql.LockTable + " WHERE LOCK_STATUS='GRANTED' AND (OBJECT_TYPE='USER LEVEL LOCK' AND OBJECT_NAME" + foreignName +
+	mysqlLockOwners = "(SELECT OWNER_THREAD_ID FROM " + mysql.LockTable +
+		" WHERE LOCK_STATUS='GRANTED' AND (OBJECT_TYPE='USER LEVEL LOCK' AND OBJECT_NAME" + foreignName +
 		" OR LOCK_TYPE IN ('SHARED_READ_ONLY','SHARED_NO_READ_WRITE')))"
+	// PS_THREAD_ID searches all connections for each connection. EXISTS saves that if nobody has a lock.
+	mysqlLockHolders = "SELECT ID FROM information_schema.PROCESSLIST WHERE EXISTS " + mysqlLockOwners +
+		" AND PS_THREAD_ID(ID) IN " + mysqlLockOwners
 )
 
 // Unfinished is a client with work that a switchover would interrupt. Running is the age of that work in whole seconds.
@@ -45,6 +50,8 @@ type Unfinished struct {
 	// Dormant is true if it has long been idle, has changed no row and shows no named lock or table lock. A driver without
 	// autocommit leaves such a transaction after any SELECT. The ports and routers do not wait for it either.
 	Dormant bool
+	// writeID identifies the transaction. It is zero if there is none, or if the transaction has only read.
+	writeID uint64
 }
 
 func (u Unfinished) String() string {
@@ -64,7 +71,7 @@ func allClients(except []string) string {
 	for _, user := range except {
 		users = append(users, sqlquote.String(user))
 	}
-	return "SELECT ID, USER, HOST, STATE, '' AS head FROM information_schema.PROCESSLIST" +
+	return "SELECT ID, USER, HOST, STATE, LEFT(INFO,1024) AS head FROM information_schema.PROCESSLIST" +
 		" WHERE USER NOT IN (" + strings.Join(users, ",") + ")" +
 		" AND COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND NOT IN ('Slave_IO','Slave_SQL','Slave_worker','Daemon','Killed')"
 }
@@ -81,8 +88,9 @@ func UnfinishedQuery(s *topology.Server, except []string) string {
 // UnfinishedIn reads as much of the answer as there is. The oldest work comes first.
 func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
 	statements, transactions, idle, holders := agesIn(tables, 1), agesIn(tables, 2), agesIn(tables, 3), agesIn(tables, 4)
+	writeIDs := numbersIn(tables, 2, "write_id")
 	for _, c := range Clients(tables[:min(len(tables), 1)]) {
-		u := Unfinished{Client: c}
+		u := Unfinished{Client: c, writeID: writeIDs[c.ID]}
 		_, u.Statement = statements[c.ID]
 		_, u.Transaction = transactions[c.ID]
 		_, u.Lock = holders[c.ID]
@@ -96,15 +104,23 @@ func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
 	return out
 }
 
-func agesIn(tables []sqlrows.Table, n int) map[uint64]time.Duration {
+// numbersIn returns a column of table n by connection.
+func numbersIn(tables []sqlrows.Table, n int, column string) map[uint64]uint64 {
 	if n >= len(tables) {
 		return nil
 	}
-	ages := map[uint64]time.Duration{}
+	numbers := map[uint64]uint64{}
 	for i := range tables[n].Rows {
 		row := tables[n].Row(i)
 		id, _, _ := row.Uint("ID")
-		seconds, _, _ := row.Uint("age") // zero if the clock has been set back
+		numbers[id], _, _ = row.Uint(column) // an age is zero if the clock has been set back
+	}
+	return numbers
+}
+
+func agesIn(tables []sqlrows.Table, n int) map[uint64]time.Duration {
+	ages := map[uint64]time.Duration{}
+	for id, seconds := range numbersIn(tables, n, "age") {
 		ages[id] = time.Duration(min(seconds, 1<<30)) * time.Second
 	}
 	return ages
@@ -118,7 +134,20 @@ func StillAwaited(before, now []Unfinished, waited time.Duration) []Unfinished {
 	}
 	return slices.DeleteFunc(slices.Clone(now), func(u Unfinished) bool {
 		was, seen := earlier[u.ID]
-		same := seen && (was.Lock && u.Lock || u.Running >= waited.Truncate(time.Second))
-		return !same && u.Running < old
+		return u.Running < old && (!seen || !u.mayContinue(was, waited))
 	})
+}
+
+// mayContinue reports whether a client may still be at the work that an earlier look found. Ages are whole seconds, so in the
+// first second of a wait only the ID tells a new transaction from the last.
+func (u Unfinished) mayContinue(was Unfinished, waited time.Duration) bool {
+	switch {
+	case was.Lock && u.Lock:
+		return true
+	case u.Running < waited.Truncate(time.Second):
+		return false
+	case u.Kind == SchemaChange: // one statement consists of several transactions
+		return true
+	}
+	return was.writeID == 0 || was.writeID == u.writeID
 }

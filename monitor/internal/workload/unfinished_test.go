@@ -21,6 +21,27 @@ func TestStillAwaited(t *testing.T) {
 	require.Equal(t, awaited, StillAwaited(before, append(newer, awaited...), 2500*time.Millisecond))
 }
 
+func TestNextTransactionOfAClientIsNotAwaited(t *testing.T) {
+	look := func(statement, writeID string) []Unfinished {
+		clients, running := csvTable("ID,head", "1,"+statement), csvTable("ID,age", "1,0")
+		return UnfinishedIn([]sqlrows.Table{clients, running, csvTable("ID,write_id,age", "1,"+writeID+",0")})
+	}
+	for name, c := range map[string]struct {
+		statement, before, now string
+		awaited                bool
+	}{
+		"the same transaction":            {"UPDATE t SET a=1", "7", "7", true},
+		"the next transaction":            {"UPDATE t SET a=1", "7", "8", false},
+		"the next one, which only reads":  {"SELECT 1", "7", "0", false},
+		"a transaction that had read":     {"UPDATE t SET a=1", "0", "8", true},
+		"a transaction that still reads":  {"SELECT 1", "0", "0", true},
+		"the next part of a table's copy": {"ALTER TABLE t FORCE", "7", "8", true},
+	} {
+		awaited := StillAwaited(look(c.statement, c.before), look(c.statement, c.now), 300*time.Millisecond)
+		require.Equal(t, c.awaited, len(awaited) == 1, name)
+	}
+}
+
 func TestLockHolderStaysUnfinishedWhileItCommits(t *testing.T) {
 	require.NotContains(t, UnfinishedQuery(&topology.Server{}, nil), "semi-sync")
 	clients, both := csvTable("ID,STATE", "1,Waiting for semi-sync ACK", "2,Waiting for semi-sync ACK"), csvTable("ID", "1", "2")
