@@ -99,7 +99,7 @@ func forecastWithout(s Sight, lost []int) Forecast {
 	for _, r := range k.refusals {
 		server := "" // during an outage, a refusal concerns the whole cluster
 		if assumed != nil {
-			server, r.Remedy = k.serverOf(r), beforeTheFailure(r, s.Servers[s.Primary].Name)
+			server, r.Remedy = k.silentCause(r), beforeTheFailure(r, s.Servers[s.Primary].Name)
 		}
 		f.add(server, topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
 	}

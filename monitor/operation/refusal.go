@@ -79,12 +79,14 @@ func (k *checks) object(reasons ...evidence.Reason) {
 	k.objections = append(k.objections, reasons...)
 }
 
-// serverOf returns the server that causes a refusal, or "" if that is not known.
-func (k *checks) serverOf(r Refusal) string {
-	if i := slices.IndexFunc(k.objections, func(o evidence.Reason) bool { return o.Code == r.Code && o.Text == r.Text }); i >= 0 {
-		return k.objections[i].Server
+// silentCause returns the replica whose silence causes a refusal, or "". Any other refusal is a problem of its own, with a remedy
+// that the trouble of a server must not hide.
+func (k *checks) silentCause(r Refusal) string {
+	i := slices.IndexFunc(k.objections, func(o evidence.Reason) bool { return o.Code == r.Code && o.Text == r.Text })
+	if i < 0 || r.Code != evidence.CodeAcknowledgerDown && r.Code != evidence.CodeReplicaAheadDown {
+		return ""
 	}
-	return ""
+	return k.objections[i].Server
 }
 
 // unfit adds the defects of a server that is to be promoted.

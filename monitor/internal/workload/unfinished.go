@@ -50,7 +50,7 @@ type Unfinished struct {
 	// Dormant is true if it has long been idle, has changed no row and shows no named lock or table lock. A driver without
 	// autocommit leaves such a transaction after any SELECT. The ports and routers do not wait for it either.
 	Dormant bool
-	// writeID identifies the transaction. It is zero if there is none, or if the transaction has only read.
+	// writeID identifies the transaction. It is zero if there is none, if the transaction has only read, and during DDL.
 	writeID uint64
 }
 
@@ -88,7 +88,7 @@ func UnfinishedQuery(s *topology.Server, except []string) string {
 // UnfinishedIn reads as much of the answer as there is. The oldest work comes first.
 func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
 	statements, transactions, idle, holders := agesIn(tables, 1), agesIn(tables, 2), agesIn(tables, 3), agesIn(tables, 4)
-	writeIDs := numbersIn(tables, 2, "write_id")
+	writeIDs := writeIDsIn(tables)
 	for _, c := range Clients(tables[:min(len(tables), 1)]) {
 		u := Unfinished{Client: c, writeID: writeIDs[c.ID]}
 		_, u.Statement = statements[c.ID]
@@ -104,7 +104,22 @@ func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
 	return out
 }
 
-// numbersIn returns a column of table n by connection.
+// writeIDsIn leaves DDL out, because one such statement can consist of several transactions.
+func writeIDsIn(tables []sqlrows.Table) map[uint64]uint64 {
+	ids := numbersIn(tables, 2, "write_id")
+	if len(ids) == 0 {
+		return nil
+	}
+	for i := range tables[0].Rows {
+		if row := tables[0].Row(i); ddl.MatchString(fromVerb(row.String("head"))) {
+			id, _, _ := row.Uint("ID")
+			delete(ids, id)
+		}
+	}
+	return ids
+}
+
+// numbersIn returns the highest value that a column of table n has for each connection.
 func numbersIn(tables []sqlrows.Table, n int, column string) map[uint64]uint64 {
 	if n >= len(tables) {
 		return nil
@@ -113,7 +128,8 @@ func numbersIn(tables []sqlrows.Table, n int, column string) map[uint64]uint64 {
 	for i := range tables[n].Rows {
 		row := tables[n].Row(i)
 		id, _, _ := row.Uint("ID")
-		numbers[id], _, _ = row.Uint(column) // an age is zero if the clock has been set back
+		number, _, _ := row.Uint(column) // an age is zero if the clock has been set back
+		numbers[id] = max(numbers[id], number)
 	}
 	return numbers
 }
@@ -146,7 +162,7 @@ func (u Unfinished) mayContinue(was Unfinished, waited time.Duration) bool {
 		return true
 	case u.Running < waited.Truncate(time.Second):
 		return false
-	case u.Kind == SchemaChange: // one statement consists of several transactions
+	case u.Running-time.Second >= waited: // it is older than the wait, so the earlier look has read an outdated cache
 		return true
 	}
 	return was.writeID == 0 || was.writeID == u.writeID

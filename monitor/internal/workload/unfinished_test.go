@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -22,9 +23,12 @@ func TestStillAwaited(t *testing.T) {
 }
 
 func TestNextTransactionOfAClientIsNotAwaited(t *testing.T) {
-	look := func(statement, writeID string) []Unfinished {
-		clients, running := csvTable("ID,head", "1,"+statement), csvTable("ID,age", "1,0")
-		return UnfinishedIn([]sqlrows.Table{clients, running, csvTable("ID,write_id,age", "1,"+writeID+",0")})
+	look := func(statement, writeIDs string) []Unfinished {
+		var transactions []string
+		for id := range strings.SplitSeq(writeIDs, ",") {
+			transactions = append(transactions, "1,"+id)
+		}
+		return UnfinishedIn([]sqlrows.Table{csvTable("ID,head", "1,"+statement), csvTable("ID", "1"), csvTable("ID,write_id", transactions...)})
 	}
 	for name, c := range map[string]struct {
 		statement, before, now string
@@ -36,10 +40,15 @@ func TestNextTransactionOfAClientIsNotAwaited(t *testing.T) {
 		"a transaction that had read":     {"UPDATE t SET a=1", "0", "8", true},
 		"a transaction that still reads":  {"SELECT 1", "0", "0", true},
 		"the next part of a table's copy": {"ALTER TABLE t FORCE", "7", "8", true},
+		"the next table of a DROP":        {"/* job */ DROP TABLE t", "7", "8", true},
+		"an internal reader beside it":    {"UPDATE t SET a=1", "7,0", "7,0", true},
 	} {
 		awaited := StillAwaited(look(c.statement, c.before), look(c.statement, c.now), 300*time.Millisecond)
 		require.Equal(t, c.awaited, len(awaited) == 1, name)
 	}
+	older := look("", "8")
+	older[0].Running = 2 * time.Second
+	require.Equal(t, older, StillAwaited(look("", "7"), older, 300*time.Millisecond), "the first look was outdated")
 }
 
 func TestLockHolderStaysUnfinishedWhileItCommits(t *testing.T) {
