@@ -1,12 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -90,6 +90,10 @@ func (s sessionStates) add(listed ages, a forward.Activity) {
 	}
 }
 
+func (s sessionStates) adder(a forward.Activity) func(ages) {
+	return func(listed ages) { s.add(listed, a) }
+}
+
 // Read asks what the connections hold last: one that was asleep before cannot take anything without a request.
 func (r *activityReader) Read(ctx context.Context, ids []uint32) (map[uint32]forward.SessionState, error) {
 	found := sessionStates{}
@@ -162,61 +166,84 @@ func (r *activityReader) addHolders(ctx context.Context, found sessionStates, id
 		}
 	}
 	if _, flavor := topology.ParseVersion(r.version); flavor == topology.MariaDB {
-		locks, err := r.optional(ctx, mariadbLocks)
-		found.add(locks, forward.Holding)
+		return r.askAll(ctx, []holderQuery{{mariadbLocks, mariadbLocks, found.adder(forward.Holding)}})
+	}
+	list, _ := json.Marshal(append([]uint64{}, idle...)) // numbers always encode
+	queries := []holderQuery{
+		{mysqlLocks, fmt.Sprintf(mysqlLocks, list, "TRUE"), found.adder(forward.Holding)},
+		{mysqlLocks, fmt.Sprintf(mysqlLocks, list, transactionLock), found.adder(forward.InTransaction)},
+		{mysqlTemporaryTables, mysqlTemporaryTables, found.adder(forward.Holding)},
+	}
+	slot := time.Now().Truncate(readOnlyEvery)
+	if !slot.Equal(r.readOnlyAt) {
+		queries = append(queries, holderQuery{sql: readOnlyTransactions, use: func(ids ages) { r.readOnly = ids }})
+	}
+	if err := r.askAll(ctx, queries); err != nil {
 		return err
 	}
-	locks, err := r.mysqlLockHolders(ctx, idle, "TRUE")
-	if err != nil {
-		return err
-	}
-	open, err := r.mysqlLockHolders(ctx, slices.Collect(maps.Keys(locks)), transactionLock)
-	if err != nil {
-		return err
-	}
-	tables, err := r.optional(ctx, mysqlTemporaryTables)
-	if err != nil {
-		return err
-	}
-	if slot := time.Now().Truncate(readOnlyEvery); !slot.Equal(r.readOnlyAt) {
-		switch ids, err := r.ids(ctx, readOnlyTransactions); {
-		case err == nil:
-			r.readOnly = ids
-		case !processlist.Unconvertible(err): // else the locks on the tables that they have read still show them
-			return err
-		}
-		r.readOnlyAt = slot
-	}
+	r.readOnlyAt = slot
 	found.add(r.readOnly, forward.WasReading)
-	found.add(locks, forward.Holding)
-	found.add(tables, forward.Holding)
-	found.add(open, forward.InTransaction)
 	return nil
 }
 
-func (r *activityReader) mysqlLockHolders(ctx context.Context, among []uint64, condition string) (ages, error) {
-	if len(among) == 0 {
-		return ages{}, nil
-	}
-	list, _ := json.Marshal(among) // numbers always encode
-	return r.optional(ctx, mysqlLocks, list, condition)
+// holderQuery is one of the queries that list connections.
+type holderQuery struct {
+	// optional identifies a query that not every server allows, and is "" for any other.
+	optional, sql string
+	use           func(ages)
 }
 
-// optional is ids for a query that not every server allows.
-func (r *activityReader) optional(ctx context.Context, format string, args ...any) (ages, error) {
-	if slices.Contains(r.unavailable, format) {
-		return ages{}, nil
-	}
-	ids, err := r.ids(ctx, fmt.Sprintf(format, args...))
-	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		switch e.Number {
-		case sqlcode.UnknownTable, sqlcode.TableAccessDenied, sqlcode.NoSuchTable, sqlcode.SPDoesNotExist,
-			sqlcode.ProcAccessDenied, sqlcode.NoDB, sqlcode.WrongPerfSchemaUsage:
-			r.unavailable = append(r.unavailable, format)
-			return ages{}, nil
+// askAll sends the queries together, because replies to clients wait for the answer. A query that fails ends its batch.
+func (r *activityReader) askAll(ctx context.Context, queries []holderQuery) error {
+	for {
+		queries = slices.DeleteFunc(queries, func(q holderQuery) bool { return slices.Contains(r.unavailable, q.optional) })
+		if len(queries) == 0 {
+			return nil
 		}
+		var batch []string
+		for _, q := range queries {
+			batch = append(batch, q.sql)
+		}
+		lists, err := r.lists(ctx, strings.Join(batch, ";"))
+		for i, listed := range lists {
+			queries[i].use(listed)
+		}
+		if len(lists) == len(queries) {
+			return err
+		}
+		switch failed := queries[len(lists)]; {
+		case failed.optional != "" && isUnavailable(err):
+			r.unavailable = append(r.unavailable, failed.optional)
+		case failed.sql == readOnlyTransactions && processlist.Unconvertible(err): // the locks on their tables still show them
+		default:
+			return cmp.Or(err, errors.New("the server has not answered all queries"))
+		}
+		queries = queries[len(lists)+1:]
 	}
-	return ids, err
+}
+
+// isUnavailable reports whether the server lacks a table, or the account a privilege.
+func isUnavailable(err error) bool {
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && slices.Contains([]uint16{sqlcode.UnknownTable, sqlcode.TableAccessDenied, sqlcode.NoSuchTable, sqlcode.SPDoesNotExist,
+		sqlcode.ProcAccessDenied, sqlcode.NoDB, sqlcode.WrongPerfSchemaUsage}, e.Number)
+}
+
+// lists returns the complete results of a batch, up to its first error.
+func (r *activityReader) lists(ctx context.Context, batch string) (lists []ages, err error) {
+	rows, err := r.QueryContext(ctx, batch)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for more := true; more; more = rows.NextResultSet() {
+		ids, err := scanAges(rows)
+		if err != nil {
+			return lists, err
+		}
+		lists = append(lists, ids)
+	}
+	return lists, rows.Err()
 }
 
 func (r *activityReader) ids(ctx context.Context, query string) (ages, error) {
@@ -225,6 +252,10 @@ func (r *activityReader) ids(ctx context.Context, query string) (ages, error) {
 		return nil, err
 	}
 	defer rows.Close()
+	return scanAges(rows)
+}
+
+func scanAges(rows *sql.Rows) (ages, error) {
 	ids := ages{}
 	for rows.Next() {
 		var id uint64
