@@ -21,8 +21,8 @@ const (
 	phaseLength    = 15 * time.Second
 )
 
-// monitoredPhases says in which phases the daemons run. In this order, a steady drift of the machine's speed favours neither side.
-var monitoredPhases = []bool{false, true, true, false, false, true, true, false}
+// In this order, a steady drift of the machine's speed favours no kind of phase.
+var healthyPhases = []phaseKind{unmonitored, monitored, monitored, unmonitored, operated, unmonitored, monitored, monitored, unmonitored}
 
 // healthyRun is a busy cluster in which nothing fails.
 type healthyRun struct {
@@ -43,7 +43,7 @@ func (l *lab) measureHealthy(ctx context.Context, b batch, dir string) error {
 	}
 	var all measuredPhases
 	for run := range uint64(b.repeat) {
-		phases, err := l.runHealthy(ctx, monitoredPhases, b.seed+run)
+		phases, err := l.runHealthy(ctx, healthyPhases, b.seed+run)
 		if err != nil {
 			return fmt.Errorf("%s failed: %w", healthyName, err)
 		}
@@ -59,7 +59,7 @@ func (l *lab) measureHealthy(ctx context.Context, b batch, dir string) error {
 }
 
 // runHealthy takes one cluster through some phases. It stops at the first harm.
-func (l *lab) runHealthy(ctx context.Context, order []bool, number uint64) (phases measuredPhases, err error) {
+func (l *lab) runHealthy(ctx context.Context, order []phaseKind, number uint64) (phases measuredPhases, err error) {
 	w, err := l.newWorld(scenario{name: healthyName, monitors: 2, server: func(_ *world, _ int, o *serverOptions) {
 		o.ExtraArgs = append(o.ExtraArgs, stockBuffers...)
 	}}, number)
@@ -75,15 +75,15 @@ func (l *lab) runHealthy(ctx context.Context, order []bool, number uint64) (phas
 	if err := sequence(ctx, w, w.startServers, w.replicate, w.install, h.connectOutside, h.createShop, h.caughtUp); err != nil {
 		return nil, err
 	}
-	if _, err := h.phase(ctx, false, length/3); err != nil {
+	if _, err := h.phase(ctx, unmonitored, length/3); err != nil {
 		return nil, fmt.Errorf("warm-up without monitors: %w", err)
 	}
-	for i, monitored := range order {
-		p, err := h.phase(ctx, monitored, length)
+	for i, kind := range order {
+		p, err := h.phase(ctx, kind, length)
 		if err != nil {
-			return nil, fmt.Errorf("phase %d, %s: %w", i+1, p.Side(), err)
+			return nil, fmt.Errorf("phase %d, %s: %w", i+1, kind, err)
 		}
-		h.say("phase %d, %s: %.0f commits a second, longest pause %.2f s", i+1, p.Side(), p.Rate(), p.Pause.Seconds())
+		h.say("phase %d, %s: %.0f commits a second, longest pause %.2f s", i+1, kind, p.Rate(), p.Pause.Seconds())
 		phases = append(phases, p)
 	}
 	return phases, sequence(ctx, w, h.stopDaemons, h.caughtUp, h.noErrant, h.sameData)
@@ -101,11 +101,14 @@ func (h *healthyRun) close() (err error) {
 }
 
 // phase starts or stops the daemons, and then measures the writers beside all other clients.
-func (h *healthyRun) phase(ctx context.Context, monitored bool, length time.Duration) (measuredPhase, error) {
-	p := measuredPhase{Monitored: monitored}
-	daemons, operator := step(h.stopDaemons), waiting(0)
-	if monitored {
-		daemons, operator = h.startDaemons, h.routine
+func (h *healthyRun) phase(ctx context.Context, kind phaseKind, length time.Duration) (measuredPhase, error) {
+	p := measuredPhase{Kind: kind}
+	daemons, operator := step(h.startDaemons), waiting(0)
+	if kind == unmonitored {
+		daemons = h.stopDaemons
+	}
+	if kind == operated {
+		operator = h.routine
 	}
 	// With a table of its own, a late phase has the same work as an early one.
 	primary, table := h.servers[0], fmt.Sprint("app.orders", len(h.writers))

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
-// TestHealthyCluster runs one phase with monitors, and ignores its figures.
+// TestHealthyCluster runs the phase with an operator's commands, and ignores its figures.
 func TestHealthyCluster(t *testing.T) {
 	suite.Extended(t)
 	for _, version := range []string{"11.8", testdb.MySQL} {
@@ -19,7 +19,7 @@ func TestHealthyCluster(t *testing.T) {
 			suite.Servers(t)
 			l := &lab{version: version, began: time.Now(), loadFor: 5 * time.Second, out: func(line string) { t.Log(line) }}
 			require.NoError(t, l.build(t.Context(), t.TempDir()))
-			_, err := l.runHealthy(t.Context(), []bool{true}, 1)
+			_, err := l.runHealthy(t.Context(), []phaseKind{operated}, 1)
 			require.NotErrorIs(suite.Safety(t), err, errDamage)
 			require.NoError(t, err)
 		})
