@@ -50,8 +50,9 @@ type Unfinished struct {
 	// Dormant is true if it has long been idle, has changed no row and shows no named lock or table lock. A driver without
 	// autocommit leaves such a transaction after any SELECT. The ports and routers do not wait for it either.
 	Dormant bool
-	// writeID identifies the transaction. It is zero if there is none, if the transaction has only read, and during DDL.
+	// writeID identifies the transaction. It is zero if there is none, or if the transaction has only read.
 	writeID uint64
+	inDDL   bool
 }
 
 func (u Unfinished) String() string {
@@ -88,9 +89,9 @@ func UnfinishedQuery(s *topology.Server, except []string) string {
 // UnfinishedIn reads as much of the answer as there is. The oldest work comes first.
 func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
 	statements, transactions, idle, holders := agesIn(tables, 1), agesIn(tables, 2), agesIn(tables, 3), agesIn(tables, 4)
-	writeIDs := writeIDsIn(tables)
+	writeIDs, inDDL := numbersIn(tables, 2, "write_id"), runningDDL(tables)
 	for _, c := range Clients(tables[:min(len(tables), 1)]) {
-		u := Unfinished{Client: c, writeID: writeIDs[c.ID]}
+		u := Unfinished{Client: c, writeID: writeIDs[c.ID], inDDL: inDDL[c.ID]}
 		_, u.Statement = statements[c.ID]
 		_, u.Transaction = transactions[c.ID]
 		_, u.Lock = holders[c.ID]
@@ -104,19 +105,17 @@ func UnfinishedIn(tables []sqlrows.Table) (out []Unfinished) {
 	return out
 }
 
-// writeIDsIn leaves DDL out, because one such statement can consist of several transactions.
-func writeIDsIn(tables []sqlrows.Table) map[uint64]uint64 {
-	ids := numbersIn(tables, 2, "write_id")
-	if len(ids) == 0 {
-		return nil
-	}
-	for i := range tables[0].Rows {
-		if row := tables[0].Row(i); ddl.MatchString(fromVerb(row.String("head"))) {
+// runningDDL returns the connections that run DDL, by the first table.
+func runningDDL(tables []sqlrows.Table) map[uint64]bool {
+	running := map[uint64]bool{}
+	for _, clients := range tables[:min(len(tables), 1)] {
+		for i := range clients.Rows {
+			row := clients.Row(i)
 			id, _, _ := row.Uint("ID")
-			delete(ids, id)
+			running[id] = ddl.MatchString(fromVerb(row.String("head")))
 		}
 	}
-	return ids
+	return running
 }
 
 // numbersIn returns the highest value that a column of table n has for each connection.
@@ -162,7 +161,9 @@ func (u Unfinished) mayContinue(was Unfinished, waited time.Duration) bool {
 		return true
 	case u.Running < waited.Truncate(time.Second):
 		return false
-	case u.Running-time.Second >= waited: // it is older than the wait, so the earlier look has read an outdated cache
+	case u.Running > waited: // the earlier look may have read an outdated cache
+		return true
+	case was.inDDL, u.inDDL: // one such statement can consist of several transactions
 		return true
 	}
 	return was.writeID == 0 || was.writeID == u.writeID

@@ -47,8 +47,9 @@ func TestNextTransactionOfAClientIsNotAwaited(t *testing.T) {
 		require.Equal(t, c.awaited, len(awaited) == 1, name)
 	}
 	older := look("", "8")
-	older[0].Running = 2 * time.Second
+	older[0].Running = time.Second
 	require.Equal(t, older, StillAwaited(look("", "7"), older, 300*time.Millisecond), "the first look was outdated")
+	require.Len(t, StillAwaited(look("UPDATE t SET a=1", "7"), look("CREATE TEMPORARY TABLE u (a INT)", "7"), 300*time.Millisecond), 1)
 }
 
 func TestLockHolderStaysUnfinishedWhileItCommits(t *testing.T) {
