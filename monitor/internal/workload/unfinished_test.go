@@ -28,7 +28,8 @@ func TestNextTransactionOfAClientIsNotAwaited(t *testing.T) {
 		for id := range strings.SplitSeq(writeIDs, ",") {
 			transactions = append(transactions, "1,"+id)
 		}
-		return UnfinishedIn([]sqlrows.Table{csvTable("ID,head", "1,"+statement), csvTable("ID", "1"), csvTable("ID,write_id", transactions...)})
+		clients := csvTable("ID,head", "1,"+statement)
+		return UnfinishedIn([]sqlrows.Table{clients, csvTable("ID", "1"), csvTable("ID,write_id", transactions...)})
 	}
 	for name, c := range map[string]struct {
 		statement, before, now string
