@@ -271,6 +271,13 @@ func (d *Directory) Roster() Roster {
 	return r
 }
 
+// ShowsDrain reports whether this connection or the leader announced a phase at the last exchange. Only another exchange ends that phase.
+func (d *Directory) ShowsDrain() bool {
+	return d.status.decode().Phase != NoDrain || slices.ContainsFunc(d.entries, func(e *entry) bool {
+		return e.connection == d.leader && e.status.decode().Phase != NoDrain
+	})
+}
+
 // Connections lists the connections of all peers, including those that have not been read yet.
 func (d *Directory) Connections() []uint64 {
 	ids := make([]uint64, len(d.entries))

@@ -24,7 +24,7 @@ const unusualThreads = "(SELECT COUNT(*) FROM information_schema.PROCESSLIST WHE
 // then get read-only errors instead of a pause.
 func (p *prober) brief() bool {
 	p.mu.Lock()
-	draining := p.status.Phase != presence.NoDrain
+	draining := p.status.Phase != presence.NoDrain || p.peers.directory.ShowsDrain()
 	p.mu.Unlock()
 	within := func(at, leases time.Duration) bool { return at != 0 && p.f.cfg.Now() < at+leases*p.f.cfg.Timing.Lease }
 	return within(p.lookedAt, briefLeases) && within(p.slowAt, briefLeases+1) && !draining && p.lossy()

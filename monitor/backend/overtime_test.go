@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -168,4 +169,30 @@ func TestGlanceShowsWhatAFullProbeDoes(t *testing.T) {
 	s.MustExec(t, "START REPLICA")
 	got, _ = follower.answered(t)
 	require.Len(t, got.Replication, 1)
+}
+
+// A hold that stayed announced would keep the secondary's clients waiting, after a rollback or when the server is promoted again.
+func TestBriefProbesDoNotKeepAnEndedDrain(t *testing.T) {
+	t.Parallel()
+	s := testdb.New(t, testdb.Options{})
+	leader, secondary := newLossyFleet(t, testdb.MonitorPassword, s.Addr()), newLossyFleet(t, testdb.MonitorPassword, s.Addr())
+	leader.take(t, s.Addr(), TakeServerLock)
+	leader.Announce(presence.Announcement{Instance: 1, Name: "m1"})
+	secondary.Announce(presence.Announcement{Instance: 2, Name: "m2"})
+	phaseAfter := func(announced presence.Phase) presence.Phase {
+		leader.Report([]presence.Status{{Known: true, Phase: announced}})
+		for range 4 {
+			leader.answered(t)
+			secondary.answered(t)
+		}
+		peers := secondary.Rosters()[0].Peers
+		require.Len(t, peers, 1)
+		return peers[0].Status.Phase
+	}
+	require.Equal(t, presence.Hold, phaseAfter(presence.Hold))
+	for _, f := range []*lossyFleet{leader, secondary} {
+		f.Do(t.Context(), []Action{{Server: s.Addr(), Kind: Verify}}) // the job orders this after the last probe
+		f.probers[0].slowAt = f.cfg.Now()
+	}
+	require.Equal(t, presence.NoDrain, phaseAfter(presence.NoDrain))
 }
