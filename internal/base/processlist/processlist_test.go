@@ -117,7 +117,7 @@ func TestQuotedStatementsHideNoTransaction(t *testing.T) {
 	var sent []string
 	_, err := processlist.Query(query, failing(status, &sent))
 	require.NoError(t, err)
-	require.Contains(t, sent[2], fmt.Sprintf("x'%x'", `[["1","0","0","9","3"],["0","0","2","0","9"]]`))
+	require.Contains(t, sent[2], fmt.Sprintf("x'%x'", `[["1","0","0","9","3","7"],["0","0","2","0","9","6"]]`))
 
 	_, err = processlist.Query(query, failing(status+strings.Repeat(" ", 1<<20), &sent))
 	require.ErrorIs(t, err, errUnconvertible, "InnoDB leaves transactions out of such a long status")
