@@ -3,14 +3,21 @@
 package life
 
 import (
+	"slices"
+
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/events"
 )
 
 // neglectReplica leaves a replica frozen. Another daemon than that of the alarm has to send the all-clear.
 func (l *life) neglectReplica() {
 	s := l.pick(l.replicas())
+	// A server that fails within two minutes of a reboot still has the ten minutes of its announced restart.
+	l.leader("no announced restart of "+s.Name(), func(v monitor.View) bool {
+		return !slices.ContainsFunc(v.Servers, func(sv monitor.ServerView) bool { return sv.Name == s.Name() && sv.Restarting })
+	})
 	require.NoError(l.t, s.Freeze())
 	require.Equal(l.t, s.Name(), l.awaitMail(events.Alarm).Server)
 	l.awaitStoredIncident(true)
