@@ -45,6 +45,9 @@ type change struct {
 	stoppedAt time.Duration
 	// sendingUntil is when the last statement that detaches it runs out of time.
 	sendingUntil time.Duration
+	// stopping is a server whose STOP had no answer and has shown no effect. It may go on with that until stopsBy.
+	stopping string
+	stopsBy  time.Duration
 	// lingering is its connection if it does not answer and the primary may still count it. It may return until reconnectsBy.
 	lingering    members.Lingering
 	reconnectsBy time.Duration
@@ -214,10 +217,20 @@ func (k *Keeper) serve(in situation, r members.Request, e Engine) (members.List,
 
 // stillDetaching says why a removal cannot be taken back yet: its last statement would pass for an operator's if it ran afterwards.
 func (c *change) stillDetaching(in situation, name string) string {
-	if sv := in.Server(name); sv != nil && c.detaching == name && sv.Up() && sv.SentAt < c.sendingUntil {
+	sv := in.Server(name)
+	if sv == nil || !sv.Up() {
+		return ""
+	}
+	sending := c.detaching == name && sv.SentAt < c.sendingUntil
+	stopping := c.stopping == name && sv.SentAt < c.stopsBy && receives(in.links(in.Index(name)))
+	if sending || stopping {
 		return name + " is being disconnected"
 	}
 	return ""
+}
+
+func receives(links []topology.Replication) bool {
+	return slices.ContainsFunc(links, func(l topology.Replication) bool { return l.IO != "No" })
 }
 
 func (k *Keeper) chooseDonor(r members.Request, e Engine) members.Status {
@@ -320,15 +333,21 @@ func (k *Keeper) detach(ctx context.Context, x *executor.Executor, in situation,
 	c, i := &k.change, in.Index(name)
 	sv, d, links := &in.Servers[i], dialect.Of(in.Servers[i]), in.links(i)
 	primary, _ := in.Current()
-	send := func(statements func(channel string) []string) {
+	send := func(statements func(channel string) []string) (unanswered bool) {
 		var sql []string
 		for _, l := range links {
 			sql = append(sql, statements(l.Name)...)
 		}
-		if x.Verify(ctx) == nil {
-			c.sendingUntil = x.Now() + in.Timing.Timeout
-			x.Execute(ctx, []operation.Call{{Server: name, SQL: strings.Join(sql, ";"), Limit: in.Timing.Timeout, Aside: true, Patience: in.Timing.Interval / 4}})
+		if x.Verify(ctx) != nil {
+			return false
 		}
+		c.sendingUntil = x.Now() + in.Timing.Timeout
+		call := operation.Call{Server: name, SQL: strings.Join(sql, ";"), Limit: in.Timing.Timeout,
+			Aside: true, Patience: in.Timing.Interval / 4}
+		return !x.Execute(ctx, []operation.Call{call})[0].Known
+	}
+	if c.stopping == name && sv.Up() && !receives(links) {
+		c.stopping = ""
 	}
 	if c.detaching != "" && c.detaching != name {
 		return name + " leaves after " + c.detaching
@@ -354,9 +373,11 @@ func (k *Keeper) detach(ctx context.Context, x *executor.Executor, in situation,
 			"its new address; if its host is dead and this lasts, KILL its Binlog Dump connection on " + primary.Name
 	case mayAcknowledgeUnseen(sv, primary) && e.CountedAt < c.reconnectsBy:
 		return "checking that " + name + " does not connect again"
-	case sv.Up() && slices.ContainsFunc(links, func(l topology.Replication) bool { return l.IO != "No" }):
+	case sv.Up() && receives(links):
 		c.stoppedAt = 0
-		send(func(channel string) []string { return []string{d.StopReceiving(channel)} })
+		if send(func(channel string) []string { return []string{d.StopReceiving(channel)} }) {
+			c.stopping, c.stopsBy = name, x.Now()+operation.StopTakes
+		}
 		return name + " is being disconnected"
 	}
 	if c.stoppedAt == 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/backend"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // tableless is a fleet on whose servers the table has been dropped.
@@ -52,4 +53,17 @@ func TestRemovalIsTakenBackOnlyAfterItsLastStatement(t *testing.T) {
 	in.Server("s3").SentAt = k.change.sendingUntil
 	next, _ = k.serve(in, r, e)
 	require.NotZero(t, next.Version)
+}
+
+func TestRemovalIsNotTakenBackWhileItsStopWaits(t *testing.T) {
+	in, _ := moving()
+	c, s := change{stopping: "s3", stopsBy: in.Now + operation.StopTakes}, in.Server("s3")
+	require.NotEmpty(t, c.stillDetaching(in, "s3"))
+	require.Empty(t, c.stillDetaching(in, "s2"))
+
+	s.Replication[0].IO = "No"
+	require.Empty(t, c.stillDetaching(in, "s3"), "the stop has taken effect")
+
+	s.Replication[0].IO, s.SentAt = "Yes", c.stopsBy
+	require.Empty(t, c.stillDetaching(in, "s3"), "the stop was lost")
 }
