@@ -77,15 +77,38 @@ func keepWrites(s Input, c topology.Choice, current string) topology.Choice {
 
 // refuseLeftOver rejects a failed primary that is writable, has no replica, and lacks writes of another former primary. The topology
 // ignores the writes of a detached server, but they were found dispensable only beside the recorded primary.
+// While that server is read-only, it gives way to the recorded primary: a repair would make it writable, only for it to be rejected.
 func (m *memory) refuseLeftOver(s Input, c topology.Choice) topology.Choice {
 	i := s.Index(c.Name)
-	if m.led || !c.Usable || !slices.Contains(s.FailedOver, c.Name) || c.Name == s.Successor || len(s.Graph.Replicas(i, true)) > 0 {
+	if m.led || !slices.Contains(s.FailedOver, c.Name) || c.Name == s.Successor || len(s.Graph.Replicas(i, true)) > 0 {
 		return c
 	}
 	for j := range s.Servers {
 		if o := &s.Servers[j]; o.Up() && o.Detached && s.Replaced[o.Name] && !o.Overruled && !topology.HasAll(s.Servers, i, j) {
+			if !c.Usable {
+				return recordedIfEqual(s, c)
+			}
 			return topology.Choice{Reason: c.Name + " is writable, but has been replaced and lacks transactions of " + o.Name}
 		}
+	}
+	return c
+}
+
+// recordedIfEqual replaces a read-only choice by the recorded primary, if that has all its data and the topology could as well choose it.
+func recordedIfEqual(s Input, c topology.Choice) topology.Choice {
+	i, rival := s.Index(s.Recorded), s.Index(c.Name)
+	readOnly := func(j int) bool { return j >= 0 && s.Servers[j].Up() && s.Servers[j].ReadOnly == topology.Yes }
+	if !readOnly(i) || !readOnly(rival) || !topology.HasAll(s.Servers, i, rival) || lacksUnlogged(s, i, rival) {
+		return c
+	}
+	servers := slices.Clone(s.Servers)
+	for j := range servers {
+		if j != i {
+			servers[j].Promotion = topology.MustNot
+		}
+	}
+	if recorded := topology.ChoosePrimary(servers, s.Graph, ""); recorded.Name == s.Recorded {
+		return recorded
 	}
 	return c
 }
