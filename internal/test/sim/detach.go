@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 const detachFault = "person detaches a replica and writes to it"
@@ -37,7 +38,11 @@ func (s *server) detachForTrial() {
 		sql = "STOP REPLICA FOR CHANNEL " + channel + ";RESET REPLICA ALL FOR CHANNEL " + channel
 	}
 	s.run(&session{owner: "person", user: "root", alive: true}, sql, func(a answer) {
-		if a.err != nil || len(s.links) > 0 || s.binlogClosed() {
+		if a.err != nil || len(s.links) > 0 {
+			return
+		}
+		if s.binlogClosed() {
+			s.c.untried = s
 			return
 		}
 		s.readOnly, s.opened, s.strayed = false, true, true
@@ -46,6 +51,16 @@ func (s *server) detachForTrial() {
 		s.c.check.trial = w
 		s.logf("a person has detached it, and writes %s", w.gtid)
 	})
+}
+
+// rejoinUntried has the operator ask for the rejoin of a detached replica that was not written to, which no monitor does unasked.
+func (c *cluster) rejoinUntried() {
+	s := c.untried
+	if c.w.ended || s == nil || len(s.links) > 0 || s == c.primary() {
+		return
+	}
+	c.command(c.leader(), monitor.Command{Action: monitor.ActRejoin, Server: s.name})
+	c.w.after(7*time.Second, c.rejoinUntried)
 }
 
 // keepsTrialOut checks D5 for a server that becomes the primary.

@@ -162,6 +162,7 @@ func (c *cluster) heal() time.Duration {
 	if c.opt.Members {
 		c.keepListed()
 	}
+	c.rejoinUntried()
 	if c.meddled || c.opt.Block > 0 {
 		c.tidy(0)
 	}
