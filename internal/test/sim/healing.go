@@ -33,7 +33,7 @@ func (m *instance) Restart(ctx context.Context, name string) error {
 }
 
 // Salvage saves the transactions in a server's binary log that the primary lacks, as package salvage does.
-func (m *instance) Salvage(ctx context.Context, name string, primary gtid.State) (n int, foreign, sinceStart bool, err error) {
+func (m *instance) Salvage(ctx context.Context, name string, primary gtid.State) (n int, foreign, sinceStart, rotated bool, err error) {
 	m.c.recorder.action(m, "salvage", name)
 	m.pause(2 * time.Second)
 	err = m.visit(ctx, name, func(s *server, reply func(answer)) {
@@ -42,10 +42,11 @@ func (m *instance) Salvage(ctx context.Context, name string, primary gtid.State)
 			sinceStart = sinceStart || own && w.boots == s.boots
 			if !contains(primary, w.gtid) {
 				n, foreign, w.saved = n+1, foreign || !own, true
+				rotated = rotated || w.boots != s.boots // each start begins a file
 			}
 		}
 		s.logf("%s saves %d transactions", m.name, n)
 		reply(answer{})
 	}).err
-	return n, foreign, sinceStart, err
+	return n, foreign, sinceStart, rotated, err
 }

@@ -232,7 +232,7 @@ var _ Visitor = (*backend.Fleet)(nil)
 type HostAccess interface {
 	Restart(ctx context.Context, server string) error
 	// Salvage returns the fields of a salvage.Result.
-	Salvage(ctx context.Context, server string, primary gtid.State) (transactions int, foreign, writtenSinceStart bool, err error)
+	Salvage(ctx context.Context, server string, primary gtid.State) (transactions int, foreign, writtenSinceStart, rotated bool, err error)
 }
 
 // BinlogReader reads the timestamps of transactions, which no statement shows. What a server has purged is left out.

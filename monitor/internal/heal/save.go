@@ -66,7 +66,7 @@ func (h *Healer) startSave(ctx context.Context, hosts executor.HostAccess, b bas
 		ctx, cancel := task.WithTimeout(ctx, saveLimit)
 		defer cancel()
 		if r := &s.result; hosts != nil {
-			r.Transactions, r.Foreign, r.WrittenSinceStart, err = hosts.Salvage(ctx, sv.Name, order.Primary)
+			r.Transactions, r.Foreign, r.WrittenSinceStart, r.Rotated, err = hosts.Salvage(ctx, sv.Name, order.Primary)
 			return err
 		}
 		if s.result, err = salvage.Save(ctx, order); err != nil {
