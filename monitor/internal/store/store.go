@@ -93,6 +93,8 @@ type Store struct {
 	gate        *allowance.Gate
 	// mayMissRows is true if the last read missed a server of a cluster in which writes can be postponed.
 	mayMissRows bool
+	// unasked are the servers that the last read left out.
+	unasked []string
 	// readAt is the last attempt to read, and fresh is true if it succeeded anywhere. loadedAt is when
 	// enough servers last answered to rule out a newer row.
 	readAt, loadedAt time.Duration

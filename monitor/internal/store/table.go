@@ -53,14 +53,14 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 	}
 	s, now := x.Snapshot, x.Now()
 	defer st.forgetWriteProblems(s)
-	if upToDate := st.fresh && now-st.readAt < readInterval && !st.Unknown(s) && !st.identifies(s); upToDate {
+	if !st.readIsDue(s, now) {
 		return
 	}
 	wait := s.Timing.Interval / 4
 	if st.Unknown(s) && st.readAt > s.Election.Since {
 		wait = s.Timing.Timeout // the quick attempt failed, and nothing can be done without the table
 	}
-	st.readAt = now
+	st.readAt, st.unasked = now, nil
 	sql := st.table().Select()
 	var calls []operation.Call
 	for i := range s.Servers {
@@ -70,6 +70,8 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 				call.Patience = time.Millisecond
 			}
 			calls = append(calls, call)
+		} else {
+			st.unasked = append(st.unasked, sv.Name)
 		}
 	}
 	if len(calls) == 0 {
@@ -116,6 +118,17 @@ func (st *Store) Read(ctx context.Context, x *executor.Executor, operating bool)
 			delete(st.stamps, server) // a stamp is not overwritten before it has been taken in
 		}
 	}
+}
+
+func (st *Store) readIsDue(s *snapshot.Snapshot, now time.Duration) bool {
+	return !st.fresh || now-st.readAt >= readInterval || st.Unknown(s) || st.identifies(s) || st.missesPromotion(s)
+}
+
+// missesPromotion reports whether the primary is not the recorded one, and has returned since the last read. It may have
+// the only record of its promotion, which the next write would overwrite.
+func (st *Store) missesPromotion(s *snapshot.Snapshot) bool {
+	p, _ := s.Current()
+	return s.Election.Role != election.Secondary && p != nil && p.Up() && p.Name != st.state.Primary && slices.Contains(st.unasked, p.Name)
 }
 
 // forgetWriteProblems drops the failures of the writes that will not be repeated.

@@ -84,6 +84,22 @@ func TestWatchOnlyMonitorFollowsTheTable(t *testing.T) {
 	require.Empty(t, st.State().Intent, "it must not complete the operations of others")
 }
 
+func TestUnrecordedPrimaryIsReadWhenItReturns(t *testing.T) {
+	for recorded, read := range map[string]bool{"s2": true, "s1": false} {
+		e, s := snapshottest.Env(), snapshottest.New(election.Primary)
+		e.Policy.ReplicationUser = "repl"
+		st, rows := New(e), map[string]string{"primary": `{"server":"` + recorded + `"}`}
+		x := executor.New(executor.NewFleet(holding{rows: rows}), s, e.Clock, nil)
+		answered := s.Servers[0].Evidence
+		s.Servers[0].Evidence = topology.TimedOut
+		st.Read(t.Context(), x, false)
+		s.Servers[0].Evidence, rows["deposed s2"] = answered, `{"deposed":true}`
+		st.Read(t.Context(), x, false)
+		_, found := st.State().Deposed["s2"]
+		require.Equal(t, read, found, "%s is the recorded primary", recorded)
+	}
+}
+
 // refusingWrites is a fleet whose tables can be read. Writes fail with the code, unless it is zero.
 type refusingWrites struct {
 	holding
