@@ -3,6 +3,7 @@ package evidence
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -45,13 +46,27 @@ func (f Facts) hasOrIsFed(i int, id gtid.GTID) bool {
 
 // skipped reports whether the binary log of server i has passed the sequence number of a transaction without it. A log
 // with nothing of that writer proves nothing if the primary has the transaction: it may have come with a copy of the data.
+// That excuse needs a log that continues the primary's history.
 func (f Facts) skipped(i int, id gtid.GTID) bool {
 	log, primary := f.Servers[i].BinlogState, f.Servers[f.Primary]
 	last, ok := log.Last(id.Domain)
 	if !ok || last.Seq < id.Seq || log.Contains(id) {
 		return false
 	}
-	return log.Contains(gtid.GTID{Domain: id.Domain, Server: id.Server}) || (primary.EverSeen && !primary.BinlogState.Contains(id))
+	mayBeCopied := (!primary.EverSeen || primary.BinlogState.Contains(id)) && !f.forkedBefore(i, last, id)
+	return log.Contains(gtid.GTID{Domain: id.Domain, Server: id.Server}) || !mayBeCopied
+}
+
+// forkedBefore reports whether the last transaction of server i continues a history that the primary had left when it logged id.
+// A replica gets such transactions from a former primary. If the primary was never seen, only its refusal of the replica shows that.
+func (f Facts) forkedBefore(i int, last, id gtid.GTID) bool {
+	primary := &f.Servers[f.Primary]
+	if !primary.EverSeen {
+		link := f.link(i, f.Primary)
+		return link != nil && link.IOErrno == sqlcode.MasterFatalErrorReadingBinlog
+	}
+	shared, _ := primary.BinlogState.Get(last.Domain, last.Server)
+	return uint64(last.Server) != primary.ServerID && f.hasWriter(last) && shared.Seq < id.Seq
 }
 
 // GTIDSet is all that a MySQL server has received or executed.
