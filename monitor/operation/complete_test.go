@@ -137,6 +137,28 @@ func TestReplicaThatStartsWritableIsNotAdopted(t *testing.T) {
 	require.ErrorContains(t, err, "s2 has restarted")
 }
 
+func TestPrimaryThatStayedWritableNeedsTheSameProof(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		change  func(*Cluster)
+		refused bool
+	}{
+		"its replacement was never recorded": {func(c *Cluster) { c.RecordedPrimary = "s2" }, true},
+		"it has not rejoined":                {func(c *Cluster) { c.Deposed = []string{"s2"} }, true},
+		"it has rejoined since":              {func(c *Cluster) { c.Replaced = []string{"s2"} }, false},
+		"an operation has chosen it":         {func(c *Cluster) { c.Deposed, c.Successor = []string{"s2"}, "s2" }, false},
+	} {
+		c := cluster(server(1, down, strong), server(2), replica(3, 1, lost, acknowledges))
+		c.Gaps = gapOf("s3", evidence.Discarded, "")
+		tc.change(&c)
+		if _, err := PlanFailover(c, policy(), Request{}); tc.refused {
+			require.ErrorContains(t, err, "s3 has restarted", name)
+		} else {
+			require.NoError(t, err, name)
+		}
+	}
+}
+
 func TestForecastCountsAReplicaThatIsStillFetching(t *testing.T) {
 	t.Parallel()
 	c := cluster(server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges))

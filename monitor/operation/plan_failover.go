@@ -226,6 +226,14 @@ func (f *failoverPlanner) passesOver(i int) bool {
 	return f.r.To != f.c.Servers[i].Name && slices.ContainsFunc(f.defects(i), avoidable)
 }
 
+// mayBeUnchecked reports whether server i can be writable without a promotion, which would have passed the checks. A promotion
+// removes the channel, so a server that still has it may merely have started writable. An earlier primary may have stayed writable.
+func (f *failoverPlanner) mayBeUnchecked(i int) bool {
+	name := f.c.Servers[i].Name
+	wasPrimary := name == f.c.RecordedPrimary || slices.Contains(f.c.Deposed, name)
+	return f.c.linkFrom(i, f.c.Primary) != nil || (wasPrimary && name != f.c.Successor)
+}
+
 // adopt plans to complete the promotion of server i, which is already writable.
 func (f *failoverPlanner) adopt(i int) (Plan, error) {
 	to := f.c.Servers[i]
@@ -241,8 +249,7 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 		f.k.sameUnlogged(&to, &f.from)
 	}
 	f.k.unfit(&to, f.defects(i))
-	// A promotion has passed the checks, and removes the channel. A server that still has it may merely have started writable.
-	unchecked := f.c.linkFrom(i, f.c.Primary) != nil
+	unchecked := f.mayBeUnchecked(i)
 	for _, reason := range f.pl.facts().MayLead(i) {
 		thrownAway := reason.Code == evidence.CodeThrownAway // as by an operator who made the server writable
 		diverged := reason.Code == evidence.CodeDiverged     // as an earlier primary that is still writable

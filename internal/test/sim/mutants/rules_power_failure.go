@@ -129,6 +129,9 @@ var powerFailureMutants = []mutant{
 	{"a replica that starts writable needs the same proof", test{operation, "TestReplicaThatStartsWritableIsNotAdopted"}, []edit{
 		{"monitor/operation/plan_failover.go", "(!thrownAway && unchecked)", "(false && unchecked)"},
 	}},
+	{"a primary that stayed writable is checked", test{operation, "TestPrimaryThatStayedWritableNeedsTheSameProof"}, []edit{
+		{"monitor/operation/plan_failover.go", "(wasPrimary && name != f.c.Successor)", "(wasPrimary && false)"},
+	}},
 	{"a former primary waits for the recorded one", test{repair, "TestFormerPrimaryWaitsForTheRecordedOne"}, []edit{
 		{"internal/base/evidence/resume.go", "last != f.Primary && !f.Servers[last].Up()", "false"},
 	}},
