@@ -93,6 +93,8 @@ type memory struct {
 	publisher uint64
 	// unpublishedAt is when that publication disappeared; zero if it has not.
 	unpublishedAt time.Duration
+	// contestedAt is when a possible successor of the followed server appeared; zero if none has.
+	contestedAt time.Duration
 
 	// boot, answered and session describe the last answer of current. unobserved is true if it may have
 	// restarted since, between two probes.

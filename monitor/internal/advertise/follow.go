@@ -25,6 +25,7 @@ func (m *memory) follow(s Input) Offer {
 	if c.Server >= 0 {
 		o.Name, o.Deadline = s.Servers[c.Server].Name, c.Until
 		m.noteRestart(s, o.Name)
+		m.noteContest(s, o.Name)
 		m.unverified, m.barredUntil = false, 0 // the primary monitor has decided
 		m.current = o.Name
 		m.followed = true

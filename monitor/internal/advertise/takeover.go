@@ -11,7 +11,7 @@ import (
 // The review ends once this monitor has both advertised a primary and read the state table under its majority.
 func (m *memory) reviewMemory(s Input) {
 	m.led = m.led && s.Election.Since <= m.advertisedAt
-	if (!m.led || m.provisional) && (m.replacedOnRecord(s) || newlyContested(s, m.advertised)) {
+	if (!m.led || m.provisional) && (m.replacedOnRecord(s) || m.mayFollowStaleLock(s) || newlyContested(s, m.advertised)) {
 		m.superseded = true
 		m.led = false
 		m.advertised = ""
@@ -30,6 +30,24 @@ func (m *memory) replacedOnRecord(s Input) bool {
 	demotedSince := s.Servers[recorded].Up() && s.Graph.IsReplica(recorded)
 	publishedSince := m.advertisedAt > s.RecordedAt+s.Timing.StaleAfter() // no stale lock lasts that long
 	return !promotedAgain && !demotedSince && !publishedSince
+}
+
+// noteContest remembers when a possible successor of the followed server has appeared.
+func (m *memory) noteContest(s Input, followed string) {
+	switch {
+	case followed != m.current:
+		m.contestedAt = 0
+	case newlyContested(s, followed):
+		m.contestedAt = s.Now
+	}
+}
+
+// mayFollowStaleLock reports whether the followed lock can be older than a possible successor that the probes still show.
+// A replaced primary keeps its lock until that expires, which is also when the next monitor can take over.
+func (m *memory) mayFollowStaleLock(s Input) bool {
+	i := s.Index(m.current)
+	recent := m.contestedAt != 0 && m.advertisedAt <= m.contestedAt+s.Timing.StaleAfter()
+	return m.followed && recent && i >= 0 && contested(s.Servers, s.Graph, i)
 }
 
 // newlyContested reports whether the probes show a possible successor of a server that those of the last tick did not.

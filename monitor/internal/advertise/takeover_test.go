@@ -36,6 +36,29 @@ func TestNewRivalEndsTheRememberedPublication(t *testing.T) {
 	require.Equal(t, "s1", o.Name, "s1 was published beside that rival")
 }
 
+func TestStaleLockIsNotInherited(t *testing.T) {
+	for name, c := range map[string]struct {
+		followedFor time.Duration
+		want        string
+	}{
+		"the lock may be older than the rival": {time.Second, ""},
+		"s1 was published long afterward":      {time.Minute, "s1"},
+	} {
+		st := newcomer(topology.Answered)
+		st.Unread = true
+		st.promoteS3()
+		st.Graph = topology.NewGraph(st.Servers)
+		m := memory{current: "s1", advertised: "s1", followed: true}
+		earlier := *st.Snapshot
+		earlier.Now -= time.Second + c.followedFor
+		m.noteContest(Input{Snapshot: &earlier, previous: newcomer(topology.Answered).Servers}, "s1")
+
+		st.previous = st.Servers
+		o, _ := st.decide(m)
+		require.Equal(t, c.want, o.Name, name)
+	}
+}
+
 func TestNewerStoredPromotionBeatsMemory(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*stage)

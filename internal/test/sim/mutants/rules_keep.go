@@ -110,6 +110,9 @@ var keepMutants = []mutant{
 	{"a new rival ends a remembered publication", test{publication, "TestNewRivalEndsTheRememberedPublication"}, []edit{
 		{"monitor/internal/advertise/takeover.go", " || newlyContested(s, m.advertised)", ""},
 	}},
+	{"a stale lock is not inherited", test{publication, "TestStaleLockIsNotInherited"}, []edit{
+		{"monitor/internal/advertise/takeover.go", "m.mayFollowStaleLock(s) || ", ""},
+	}},
 	{"a former primary does not displace unlogged rows", test{publication, "TestFormerPrimaryDoesNotDisplaceUnloggedRows"}, []edit{
 		{"monitor/internal/advertise/choose.go", "c = keepUnlogged(s, c)", ""},
 	}},
