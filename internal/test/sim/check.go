@@ -247,7 +247,8 @@ func (k *checker) opens(s *server, ses *session) {
 	s.reinstate()
 	if m := ses.of; m != nil && k.published != nil {
 		k.complete(publication{by: m, server: s, before: k.published, decided: m.Now()})
-		k.unmanagedPrimary = k.unmanagedPrimary || !k.c.opt.State && !s.semi.primary && s.followsUnmanaged()
+		succeedsUnmanaged := s.followsUnmanaged() || k.published.sealedUnmanaged // a reset has removed the channels by now
+		k.unmanagedPrimary = k.unmanagedPrimary || !k.c.opt.State && !s.semi.primary && succeedsUnmanaged
 	}
 	if k.alone = s; slices.ContainsFunc(k.c.servers, func(r *server) bool { return r.couldAcknowledge(s) }) {
 		k.alone = nil

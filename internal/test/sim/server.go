@@ -113,6 +113,8 @@ type server struct {
 
 	readOnly bool
 	sealedAt time.Duration // when read_only was set last
+	// sealedUnmanaged is set if it was opened and had no semi-sync until a monitor set it read-only.
+	sealedUnmanaged bool
 	// brake is nil unless a person has set it. releasedAt is when the last one ended.
 	brake      *brake
 	releasedAt time.Duration
@@ -388,7 +390,7 @@ func (s *server) boot() {
 	s.endBrake()
 	s.readOnly, s.semi, s.killConn, s.strict = s.cnf.readOnly, s.cnf.semi, 5, !s.c.opt.Lax
 	s.acked, s.noTx, s.data.flushed, s.semiChanged = len(s.log), 0, len(s.log), false
-	s.opened, s.wrote, s.met = !s.readOnly, s.wrote && !s.met, false
+	s.opened, s.wrote, s.met, s.sealedUnmanaged = !s.readOnly, s.wrote && !s.met, false, false
 	s.logf("starts (read_only %v)", s.readOnly)
 	for _, l := range s.links { // whoever had stopped it
 		l.io, l.sql = true, true

@@ -482,7 +482,7 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		s.forgetHistory()
 	case sql == "SET GLOBAL read_only=0":
 		s.checkBrake(ses)
-		s.readOnly, s.opened, s.openedAt = false, false, s.c.w.now
+		s.readOnly, s.opened, s.openedAt, s.sealedUnmanaged = false, false, s.c.w.now, false
 		s.c.check.synced(s, ses)
 		s.c.check.opens(s, ses)
 		s.c.check.writable()
@@ -495,6 +495,9 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		if s.holdUp() > 0 {
 			out.err = sqlError(1969, "Query execution was interrupted (max_statement_time exceeded)")
 			return 0, nil
+		}
+		if !s.readOnly {
+			s.sealedUnmanaged = s.opened && !s.semi.primary
 		}
 		s.readOnly, s.opened, s.sealedAt = true, false, s.c.w.now
 	case sql == "SET GLOBAL read_only=IF(@lockstep_got=1,1,@@global.read_only)":
