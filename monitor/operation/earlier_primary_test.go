@@ -31,6 +31,26 @@ func TestEarlierPrimaryIsNotAdopted(t *testing.T) {
 	require.NoError(t, plan("0-1-105,0-2-120", "0-1-105", false), "a successor that was rebuilt")
 }
 
+// TestReplicaOfAnEarlierPrimaryIsNotMostAdvanced: s2 went on receiving from s4 after s1 had replaced that.
+func TestReplicaOfAnEarlierPrimaryIsNotMostAdvanced(t *testing.T) {
+	t.Parallel()
+	at := func(history string) change {
+		return func(s *topology.Server) {
+			last := state(history).Position().String()
+			applied(last)(s)
+			s.BinlogState, s.BinlogPos = state(history), position(last)
+		}
+	}
+	c := cluster(server(1, at("0-4-34,0-1-37"), down), replica(2, 1, at("0-4-38"), received("0-4-38"), lost),
+		replica(3, 1, at("0-4-34,0-1-37"), received("0-1-37"), lost), server(4, at("0-4-38"), readOnly))
+	_, err := PlanFailover(c, policy(), Request{})
+	require.ErrorContains(t, err, "s3 and s2 each have transactions that the other lacks")
+
+	p, err := PlanFailover(c, policy(), Request{To: "s3", Force: true})
+	require.NoError(t, err)
+	require.Equal(t, "s3", p.To)
+}
+
 // TestFormerPrimaryReusesNoGTID: a crash has cut 0-2-101 from s2. Its successor s1 had applied that, and has failed too.
 func TestFormerPrimaryReusesNoGTID(t *testing.T) {
 	t.Parallel()

@@ -25,7 +25,7 @@ func (f *failoverPlanner) chooseSuccessor(candidates []candidate) succession {
 			if k.lossy || k.refusals != nil {
 				continue // the operator has named a server that is behind, or one such replica is reported already
 			}
-			reason.Text += ": " + cmp.Or(candidates[c.Index(reason.Server)].fault.Text, "it does not replicate from "+f.from.Name)
+			reason = f.explainAhead(reason, candidates[c.Index(reason.Server)].fault, s.donor)
 		}
 		k.object(reason)
 	}
@@ -43,6 +43,18 @@ func (f *failoverPlanner) chooseSuccessor(candidates []candidate) succession {
 			"%s has yet to apply %d transactions and relay_log is abort", name, c.backlog(s.donor))
 	}
 	return s
+}
+
+// explainAhead adds why the replica that has more than the donor is not promoted in its place.
+func (f *failoverPlanner) explainAhead(reason evidence.Reason, fault topology.Fault, donor int) evidence.Reason {
+	j := f.c.Index(reason.Server)
+	if fault.Code == "" && f.c.linkFrom(j, f.c.Primary) != nil && f.c.facts().Behind(j, donor) {
+		reason.Text = reason.Server + " and " + f.c.Servers[donor].Name + " each have transactions that the other lacks"
+		reason.Remedy = "compare the two and promote the one whose data you want to keep"
+		return reason
+	}
+	reason.Text += ": " + cmp.Or(fault.Text, "it does not replicate from "+f.from.Name)
+	return reason
 }
 
 // chooseWithoutCatchUp chooses the named server, or else the most advanced eligible one.
