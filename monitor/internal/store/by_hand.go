@@ -111,12 +111,21 @@ func (r *ByHandRow) ExpectStop(server string) {
 // HandBack leaves a server to Lockstep, whatever was done to it.
 func (r *ByHandRow) HandBack(server string) { delete(r.st.state.ByHand, server) }
 
+// mayBeRedated reports whether the change of another row is about to write a watch again that a restart has ended. Only its time
+// shows that, and a server dates the rows on arrival: if this monitor freezes before it sends, the watch passes for the new run's.
+func (r *ByHandRow) mayBeRedated(server string) bool {
+	stored, w := r.stored[server], r.st.state.ByHand[server]
+	baselineEnded := stored.Baseline != (evidence.Baseline{}) && stored.Baseline != w.Baseline
+	changeEnded := stored.Change != evidence.Unchanged && stored.Change != w.Change
+	return r.st.runs.outdated && (baselineEnded || changeEnded)
+}
+
 // save updates the row if it would mislead the next primary monitor.
 func (r *ByHandRow) save() {
 	operations, now := r.st.Service.operations(), r.st.env.Clock.Now()
 	outdated := operations != r.value.Operations && len(r.stored) > 0
 	for _, name := range r.st.env.Servers {
-		outdated = outdated || r.st.state.ByHand[name].Outdates(r.stored[name], r.unrecorded(name))
+		outdated = outdated || r.st.state.ByHand[name].Outdates(r.stored[name], r.unrecorded(name)) || r.mayBeRedated(name)
 	}
 	if !outdated {
 		return
