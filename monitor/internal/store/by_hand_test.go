@@ -14,8 +14,8 @@ import (
 func TestBaselineOfAnEarlierRunIsNotWrittenAgain(t *testing.T) {
 	t.Parallel()
 	st := New(snapshottest.Env())
-	sv := topology.Server{Name: st.env.Servers[0], Evidence: topology.Answered, ReplicationKnown: true, SentAt: time.Hour}
-	sv.ReadOnly = topology.No
+	sv := topology.Server{Evidence: topology.Answered, ReplicationKnown: true, SentAt: time.Hour}
+	sv.Name, sv.ReadOnly = st.env.Servers[0], topology.No
 	st.ByHand.Observe(evidence.Look{Server: &sv, Session: 1, Primary: true, Serving: true})
 	st.ByHand.save()
 	st.runs.outdated = false
