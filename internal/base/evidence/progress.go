@@ -60,13 +60,16 @@ func (f Facts) skipped(i int, id gtid.GTID) bool {
 // forkedBefore reports whether the last transaction of server i continues a history that the primary had left when it logged id.
 // A replica gets such transactions from a former primary. If the primary was never seen, only its refusal of the replica shows that.
 func (f Facts) forkedBefore(i int, last, id gtid.GTID) bool {
-	primary := &f.Servers[f.Primary]
+	s, primary := &f.Servers[i], &f.Servers[f.Primary]
 	if !primary.EverSeen {
 		link := f.link(i, f.Primary)
 		return link != nil && link.IOErrno == sqlcode.MasterFatalErrorReadingBinlog
 	}
-	shared, _ := primary.BinlogState.Get(last.Domain, last.Server)
-	return uint64(last.Server) != primary.ServerID && f.hasWriter(last) && shared.Seq < id.Seq
+	if applied, ok := s.SlavePos.Get(id.Domain); ok && uint64(last.Server) == s.ServerID && applied.Seq >= id.Seq {
+		last = applied // the writes of a promoted replica continue what it has applied
+	}
+	shared, known := primary.BinlogState.Get(last.Domain, last.Server)
+	return uint64(last.Server) != primary.ServerID && (known || f.hasWriter(last)) && shared.Seq < id.Seq
 }
 
 // GTIDSet is all that a MySQL server has received or executed.

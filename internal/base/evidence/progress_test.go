@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,21 +23,38 @@ func TestHigherNumberOfAFormerPrimaryProvesNothing(t *testing.T) {
 		"s2 was copied in the term of s3":   {"0-1-37,0-3-38", "0-3-38", 0, ""},
 		"s1 has lost the last writes of s3": {"0-1-37,0-3-38", "0-3-40", 0, ""},
 		"the writer is not a member":        {"0-1-37", "0-9-38", 0, ""},
+		"a removed server went on":          {"0-9-34,0-1-37", "0-9-38", 0, "0-1-37"},
 		"the unseen s1 has refused s2":      {"", "0-3-38", sqlcode.MasterFatalErrorReadingBinlog, "0-1-37"},
 		"the unseen s1 has served s2":       {"", "0-3-38", 0, ""},
 	} {
-		logOf := func(text string) gtid.State {
-			log, err := gtid.ParseState(text)
-			require.NoError(t, err)
-			return log
-		}
 		primary, replica := servingPair(t)
-		primary.BinlogState, primary.EverSeen = logOf(tc.primary), tc.primary != ""
-		replica.BinlogState = logOf(tc.replica)
+		primary.BinlogState, primary.EverSeen = logOf(t, tc.primary), tc.primary != ""
+		replica.BinlogState = logOf(t, tc.replica)
 		replica.CurrentPos = replica.BinlogState.Position()
 		replica.Replication[0].Received, replica.Replication[0].IOErrno = replica.CurrentPos, tc.errno
 		servers := []topology.Server{*primary, *replica, {Settings: topology.Settings{Name: "s3"}, ServerID: 3}}
 		f := Facts{Servers: servers, Graph: topology.NewGraph(servers)}
-		require.Equal(t, tc.lacking, f.Lacking(1, logOf("0-1-37").Position()), name)
+		require.Equal(t, tc.lacking, f.Lacking(1, logOf(t, "0-1-37").Position()), name)
 	}
+}
+
+// TestPromotedCopyContinuesWhatItHasApplied: s2 was copied in the term of s1, and has been promoted and written to.
+func TestPromotedCopyContinuesWhatItHasApplied(t *testing.T) {
+	t.Parallel()
+	for applied, lacking := range map[string]string{"0-1-100": "", "0-3-49": "0-3-50", "0-3-100": "0-1-60"} {
+		primary, promoted := servingPair(t)
+		primary.BinlogState, primary.EverSeen = logOf(t, "0-3-50,0-1-100"), true
+		promoted.BinlogState, promoted.SlavePos = logOf(t, "0-2-101"), logOf(t, applied).Position()
+		promoted.CurrentPos, promoted.Replication = promoted.BinlogState.Position(), nil
+		servers := []topology.Server{*primary, *promoted}
+		f := Facts{Servers: servers, Graph: topology.NewGraph(servers)}
+		require.Equal(t, lacking, f.Lacking(1, logOf(t, cmp.Or(lacking, "0-3-50")).Position()), applied)
+	}
+}
+
+func logOf(t *testing.T, text string) gtid.State {
+	t.Helper()
+	log, err := gtid.ParseState(text)
+	require.NoError(t, err)
+	return log
 }
