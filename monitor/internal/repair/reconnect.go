@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/dialect"
@@ -32,12 +31,7 @@ func restartIOThread(in *Input, sv *topology.Server, link *topology.Replication)
 	d := dialect.Of(*sv)
 	return Fix{
 		Call: in.afterStop(sv, d.StopReceiving(link.Name), d.StartReceiving(link.Name)),
-		Save: func(st *store.Store) {
-			st.ByHand.ExpectStop(sv.Name)
-			if len(d.Hurried()) > 0 { // an interrupted batch leaves a timeout shortened, which is restored only for a listed stop
-				st.Stops.Set(st.State().Stops.With(map[string][]string{statetable.StopKey(sv.Name, true): nil}))
-			}
-		},
+		Save: func(st *store.Store) { st.ByHand.ExpectStop(sv.Name) },
 	}
 }
 
