@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -63,7 +62,7 @@ func (p *Planner) Cluster(s *snapshot.Snapshot) operation.Cluster {
 		Now: s.Now, Servers: p.Store.Suspects.Amend(s.Servers), Graph: s.Graph, Primary: s.Index(s.Primary.Current), NoLocks: s.Lockless(),
 		ReadOnlyWait: s.Timing.FenceWait(), SemiSync: p.Store.State().SemiSync.Settings, TLS: p.Store.Primary.ReplicationTLS(),
 		Paused: p.Store.State().Paused, RecordedPrimary: p.Store.State().Primary,
-		Deposed: slices.Sorted(maps.Keys(p.Store.State().Deposed)),
+		Deposed: slices.Sorted(slices.Values(p.Store.State().FailedOver())),
 	}
 	if intent := &p.Store.State().Intent; intent.From == s.Primary.Current {
 		c.Successor = intent.To

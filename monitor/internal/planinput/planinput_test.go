@@ -6,6 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
+	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
+	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -52,4 +58,14 @@ func TestPreviousProbeKeepsTheLatestSettingsAndObjections(t *testing.T) {
 	latest, previous := []topology.Server{{}, now}, []topology.Server{{}, was}
 	require.Equal(t, want, withPreviousProbe(operation.Cluster{Servers: latest}, previous, 1).Servers[1])
 	require.Equal(t, []topology.Server{now, was}, []topology.Server{latest[1], previous[1]}, "the snapshot has changed")
+}
+
+func TestFailedPrimaryIsDeposedWithoutHealing(t *testing.T) {
+	t.Parallel()
+	e, s := snapshottest.Env(), snapshottest.New(election.Primary)
+	st := store.New(e)
+	p := Planner{Env: e, Store: st, Checks: checks.New(e), Runner: runner.New(e, st, nil), Failover: failover.New(e, st, nil, nil)}
+	require.Empty(t, p.Cluster(s).Deposed)
+	st.Primary.RecordPromotion(s.Servers, operation.Plan{Kind: operation.Failover, From: "s3", To: "s1"})
+	require.Equal(t, []string{"s3"}, p.Cluster(s).Deposed)
 }
