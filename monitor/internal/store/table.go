@@ -128,7 +128,8 @@ func (st *Store) readIsDue(s *snapshot.Snapshot, now time.Duration) bool {
 // the only record of its promotion, which the next write would overwrite.
 func (st *Store) missesPromotion(s *snapshot.Snapshot) bool {
 	p, _ := s.Current()
-	return s.Election.Role != election.Secondary && p != nil && p.Up() && p.Name != st.state.Primary && slices.Contains(st.unasked, p.Name)
+	returned := p != nil && p.Up() && p.SameAs == "" && slices.Contains(st.unasked, p.Name)
+	return s.Election.Role != election.Secondary && returned && p.Name != st.state.Primary
 }
 
 // forgetWriteProblems drops the failures of the writes that will not be repeated.
