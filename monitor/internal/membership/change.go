@@ -221,12 +221,20 @@ func (c *change) stillDetaching(in situation, name string) string {
 	if sv == nil || !sv.Up() {
 		return ""
 	}
+	c.noteStop(in, name)
 	sending := c.detaching == name && sv.SentAt < c.sendingUntil
-	stopping := c.stopping == name && sv.SentAt < c.stopsBy && receives(in.links(in.Index(name)))
+	stopping := c.stopping == name && sv.SentAt < c.stopsBy
 	if sending || stopping {
 		return name + " is being disconnected"
 	}
 	return ""
+}
+
+// noteStop ends the wait for an unanswered STOP once the server shows its effect.
+func (c *change) noteStop(in situation, name string) {
+	if i := in.Index(name); c.stopping == name && in.Servers[i].Up() && !receives(in.links(i)) {
+		c.stopping = ""
+	}
 }
 
 func receives(links []topology.Replication) bool {
@@ -346,9 +354,7 @@ func (k *Keeper) detach(ctx context.Context, x *executor.Executor, in situation,
 			Aside: true, Patience: in.Timing.Interval / 4}
 		return !x.Execute(ctx, []operation.Call{call})[0].Known
 	}
-	if c.stopping == name && sv.Up() && !receives(links) {
-		c.stopping = ""
-	}
+	c.noteStop(in, name)
 	if c.detaching != "" && c.detaching != name {
 		return name + " leaves after " + c.detaching
 	}

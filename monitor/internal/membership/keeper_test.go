@@ -64,6 +64,9 @@ func TestRemovalIsNotTakenBackWhileItsStopWaits(t *testing.T) {
 	s.Replication[0].IO = "No"
 	require.Empty(t, c.stillDetaching(in, "s3"), "the stop has taken effect")
 
-	s.Replication[0].IO, s.SentAt = "Yes", c.stopsBy
+	s.Replication[0].IO = "Yes"
+	require.Empty(t, c.stillDetaching(in, "s3"), "the rejoin has started it again")
+
+	c.stopping, s.SentAt = "s3", c.stopsBy
 	require.Empty(t, c.stillDetaching(in, "s3"), "the stop was lost")
 }
