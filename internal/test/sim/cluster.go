@@ -228,8 +228,6 @@ type cluster struct {
 	reads     map[string]time.Duration // when a monitor read last what all have to know
 	copying   *rand.Rand
 	meddled   bool // a person has changed settings
-	// untried is a replica that an operator has detached and then not written to.
-	untried *server
 	// acknowledged is when a person has acknowledged a failover last.
 	acknowledged time.Duration
 	// lists are the stored server lists by version; nil in a run that does not change the list.

@@ -42,7 +42,7 @@ func (s *server) detachForTrial() {
 			return
 		}
 		if s.binlogClosed() {
-			s.c.untried = s
+			s.untried = true
 			return
 		}
 		s.readOnly, s.opened, s.strayed = false, true, true
@@ -55,11 +55,11 @@ func (s *server) detachForTrial() {
 
 // rejoinUntried has the operator ask for the rejoin of a detached replica that was not written to, which no monitor does unasked.
 func (c *cluster) rejoinUntried() {
-	s := c.untried
-	if c.w.ended || s == nil || len(s.links) > 0 || s == c.primary() {
+	i := slices.IndexFunc(c.servers, func(s *server) bool { return s.untried })
+	if c.w.ended || i < 0 {
 		return
 	}
-	c.command(c.leader(), monitor.Command{Action: monitor.ActRejoin, Server: s.name})
+	c.command(c.leader(), monitor.Command{Action: monitor.ActRejoin, Server: c.servers[i].name})
 	c.w.after(7*time.Second, c.rejoinUntried)
 }
 

@@ -113,6 +113,8 @@ type server struct {
 
 	readOnly bool
 	sealedAt time.Duration // when read_only was set last
+	// untried is set if an operator has detached it and not written to it, until it has a channel or is promoted.
+	untried bool
 	// sealedUnmanaged is set if it was opened and had no semi-sync until a monitor set it read-only.
 	sealedUnmanaged bool
 	// brake is nil unless a person has set it. releasedAt is when the last one ended.

@@ -482,7 +482,8 @@ func (s *server) statement(ses *session, sql string, out *answer) (took time.Dur
 		s.forgetHistory()
 	case sql == "SET GLOBAL read_only=0":
 		s.checkBrake(ses)
-		s.readOnly, s.opened, s.openedAt, s.sealedUnmanaged = false, false, s.c.w.now, false
+		s.readOnly, s.opened, s.openedAt = false, false, s.c.w.now
+		s.sealedUnmanaged, s.untried = false, false
 		s.c.check.synced(s, ses)
 		s.c.check.opens(s, ses)
 		s.c.check.writable()
@@ -647,7 +648,7 @@ func (s *server) change(name, host string, demote bool, out *answer) {
 	l := s.link(name)
 	if l == nil {
 		l = &source{s: s, name: name}
-		s.links = append(s.links, l)
+		s.links, s.untried = append(s.links, l), false
 	}
 	if l.io || l.sql {
 		out.err = sqlError(1198, "This operation cannot be performed as you have a running slave")
