@@ -63,7 +63,7 @@ func (f Facts) forkedBefore(i int, last, id gtid.GTID) bool {
 	s, primary := &f.Servers[i], &f.Servers[f.Primary]
 	if !primary.EverSeen {
 		link := f.link(i, f.Primary)
-		return link != nil && link.IOErrno == sqlcode.MasterFatalErrorReadingBinlog
+		return link != nil && link.IOErrno == sqlcode.MasterFatalErrorReadingBinlog && uint64(last.Server) != link.SourceServerID
 	}
 	if applied, ok := s.SlavePos.Get(id.Domain); ok && uint64(last.Server) == s.ServerID && applied.Seq >= id.Seq {
 		last = applied // the writes of a promoted replica continue what it has applied

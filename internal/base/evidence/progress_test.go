@@ -52,6 +52,20 @@ func TestPromotedCopyContinuesWhatItHasApplied(t *testing.T) {
 	}
 }
 
+// TestRefusalOfThePrimarysOwnWritesIsNoFork: the unseen s1 has lost the end of its log, and s2 was copied in its term.
+func TestRefusalOfThePrimarysOwnWritesIsNoFork(t *testing.T) {
+	t.Parallel()
+	primary, replica := servingPair(t)
+	primary.BinlogState, primary.EverSeen = gtid.State{}, false
+	replica.BinlogState = logOf(t, "0-1-100")
+	replica.CurrentPos = replica.BinlogState.Position()
+	link := &replica.Replication[0]
+	link.Received, link.SourceServerID, link.IOErrno = replica.CurrentPos, 1, sqlcode.MasterFatalErrorReadingBinlog
+	servers := []topology.Server{*primary, *replica}
+	f := Facts{Servers: servers, Graph: topology.NewGraph(servers)}
+	require.Empty(t, f.Lacking(1, logOf(t, "0-3-30").Position()))
+}
+
 func logOf(t *testing.T, text string) gtid.State {
 	t.Helper()
 	log, err := gtid.ParseState(text)
