@@ -60,7 +60,7 @@ var writers = []writer{
 	{in(`monitor/internal/(failover|history|runner)\.[aA]nnotate.*`), verdict, present},
 	{in(`monitor/internal/planinput\..*|monitor/operation\.(withShortLogs|resume)`), planner, absent},
 	{in(`(topology|internal/base/evidence|monitor/(operation|readiness|internal/(act|failover|repair)))\..*`), 0, absent},
-	{in(`monitor\.forRules|internal/validate\.reachable|monitor/internal/checks\.copyAccount`), 0, absent},
+	{in(`monitor\.forRules|internal/validate\.reachable|monitor/internal/(checks\.copyAccount|advertise\.recordedIfEqual)`), 0, absent},
 }
 
 // rankers are the functions of package topology that read absent fields.
