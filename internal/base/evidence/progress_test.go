@@ -66,6 +66,39 @@ func TestRefusalOfThePrimarysOwnWritesIsNoFork(t *testing.T) {
 	require.Empty(t, f.Lacking(1, logOf(t, "0-3-30").Position()))
 }
 
+// TestReplicasShowAForkWhenThePrimaryWasNeverSeen: s2 has 0-3-38, has never connected to s1, and still names s3 as its source.
+func TestReplicasShowAForkWhenThePrimaryWasNeverSeen(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		logged, received string // by s4
+		sourceID         uint64
+		lacking          string
+	}{
+		"s4 has applied what s1 wrote":       {"0-3-34,0-1-37", "0-1-37", 1, "0-1-37"},
+		"s4 has only received it":            {"0-3-34", "0-1-37", 1, "0-1-37"},
+		"s4 has restarted":                   {"0-3-34,0-1-37", "", 0, "0-1-37"},
+		"s4 has nothing that s3 wrote":       {"0-5-34,0-1-37", "0-1-37", 1, "0-1-37"},
+		"s2 was copied in a later term":      {"0-1-37,0-3-38", "0-3-38", 0, ""},
+		"the primary has the server_id 3":    {"0-3-34,0-1-37", "0-1-37", 3, ""},
+		"s4 knows nothing of what s1 logged": {"0-3-34", "0-3-34", 1, ""},
+	} {
+		primary, forked := servingPair(t)
+		_, other := servingPair(t)
+		primary.BinlogState, primary.EverSeen, primary.ServerID = gtid.State{}, false, 0
+		forked.BinlogState, other.BinlogState = logOf(t, "0-3-38"), logOf(t, tc.logged)
+		forked.CurrentPos, other.CurrentPos = forked.BinlogState.Position(), other.BinlogState.Position()
+		forked.Replication = []topology.Replication{{Host: "db1", Port: 3306, SourceServerID: 3, Received: forked.CurrentPos}}
+		other.Name, other.Address, other.ServerID = "s4", "db4:3306", 4
+		other.Replication[0].Received, other.Replication[0].SourceServerID = logOf(t, tc.received).Position(), tc.sourceID
+		servers := []topology.Server{*primary, *forked, *other}
+		f := Facts{Servers: servers, Graph: topology.NewGraph(servers)}
+		require.Equal(t, tc.lacking, f.Lacking(1, logOf(t, "0-1-37").Position()), name)
+		if tc.received == "0-1-37" {
+			require.Equal(t, tc.lacking != "", f.isBehind(1, 2), name)
+		}
+	}
+}
+
 func logOf(t *testing.T, text string) gtid.State {
 	t.Helper()
 	log, err := gtid.ParseState(text)
