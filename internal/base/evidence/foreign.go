@@ -76,10 +76,14 @@ func (f Facts) hasWriter(id gtid.GTID) bool {
 	return false
 }
 
-// replicated reports whether the positions of a replica show that a transaction came through its channel.
+// replicated reports whether the positions of a replica show that a transaction came through a channel.
 // The writer can be a source which has restarted with another server_id and without the end of its binary log.
 func replicated(s *topology.Server, id gtid.GTID) bool {
-	return slices.ContainsFunc([]gtid.Position{s.SlavePos, s.Replication[0].Received}, func(pos gtid.Position) bool {
+	positions := []gtid.Position{s.SlavePos}
+	for _, r := range s.Replication {
+		positions = append(positions, r.Received)
+	}
+	return slices.ContainsFunc(positions, func(pos gtid.Position) bool {
 		last, ok := pos.Get(id.Domain)
 		return ok && last.Server == id.Server && last.Seq >= id.Seq
 	})

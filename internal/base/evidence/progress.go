@@ -3,7 +3,6 @@ package evidence
 import (
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -42,59 +41,6 @@ func (f Facts) hasOrIsFed(i int, id gtid.GTID) bool {
 		return true
 	}
 	return f.Servers[i].BinlogState.Contains(id)
-}
-
-// skipped reports whether the binary log of server i has passed the sequence number of a transaction without it. A log
-// with nothing of that writer proves nothing if the primary has the transaction: it may have come with a copy of the data.
-// That excuse needs a log that continues the primary's history.
-func (f Facts) skipped(i int, id gtid.GTID) bool {
-	log, primary := f.Servers[i].BinlogState, f.Servers[f.Primary]
-	last, ok := log.Last(id.Domain)
-	if !ok || last.Seq < id.Seq || log.Contains(id) {
-		return false
-	}
-	mayBeCopied := (!primary.EverSeen || primary.BinlogState.Contains(id)) && !f.forkedBefore(i, last, id)
-	return log.Contains(gtid.GTID{Domain: id.Domain, Server: id.Server}) || !mayBeCopied
-}
-
-// forkedBefore reports whether the last transaction of server i continues a history that the primary had left when it logged id.
-// A replica gets such transactions from a former primary.
-func (f Facts) forkedBefore(i int, last, id gtid.GTID) bool {
-	s, primary := &f.Servers[i], &f.Servers[f.Primary]
-	if applied, ok := s.SlavePos.Get(id.Domain); ok && uint64(last.Server) == s.ServerID && applied.Seq >= id.Seq {
-		last = applied // the writes of a promoted replica continue what it has applied
-	}
-	if !primary.EverSeen {
-		return f.refusedAt(i, last) || f.holdersLack(id, last)
-	}
-	shared, known := primary.BinlogState.Get(last.Domain, last.Server)
-	return uint64(last.Server) != primary.ServerID && (known || f.hasWriter(last)) && shared.Seq < id.Seq
-}
-
-// refusedAt reports whether the primary has refused replica i, whose last transaction another server wrote.
-func (f Facts) refusedAt(i int, last gtid.GTID) bool {
-	link := f.link(i, f.Primary)
-	return link != nil && link.IOErrno == sqlcode.MasterFatalErrorReadingBinlog && uint64(last.Server) != link.SourceServerID
-}
-
-// holdersLack reports whether some server has id, and no such server shows that the writer of last came after it.
-// These servers stand in for a primary that was never seen. If all of them lag, the answer errs towards a fork.
-func (f Facts) holdersLack(id, last gtid.GTID) bool {
-	held := false
-	for k := range f.Servers {
-		s := &f.Servers[k]
-		if !s.BinlogState.Contains(id) && (len(s.Replication) == 0 || !replicated(s, id)) {
-			continue
-		}
-		// Only a holder's channel names the primary: a replica on the fork keeps the former primary's server_id until it connects.
-		link := f.link(k, f.Primary)
-		byPrimary := link != nil && link.SourceServerID == uint64(last.Server)
-		if shared, _ := s.BinlogState.Get(last.Domain, last.Server); byPrimary || shared.Seq >= id.Seq {
-			return false
-		}
-		held = true
-	}
-	return held
 }
 
 // GTIDSet is all that a MySQL server has received or executed.

@@ -124,7 +124,7 @@ var powerFailureMutants = []mutant{
 		{"internal/base/evidence/lead.go", ` && f.Lacking(i, p.BinlogPos) == ""`, ""},
 	}},
 	{"a higher number from a former primary proves nothing", test{evidence, "TestHigherNumberOfAFormerPrimaryProvesNothing"}, []edit{
-		{"internal/base/evidence/progress.go", " && !f.forkedBefore(i, last, id)", ""},
+		{"internal/base/evidence/fork.go", " && !f.forkedBefore(i, last, id)", ""},
 	}},
 	{"a replica that starts writable needs the same proof", test{operation, "TestReplicaThatStartsWritableIsNotAdopted"}, []edit{
 		{"monitor/operation/plan_failover.go", "(!thrownAway && unchecked)", "(false && unchecked)"},

@@ -66,36 +66,65 @@ func TestRefusalOfThePrimarysOwnWritesIsNoFork(t *testing.T) {
 	require.Empty(t, f.Lacking(1, logOf(t, "0-3-30").Position()))
 }
 
-// TestReplicasShowAForkWhenThePrimaryWasNeverSeen: s2 has 0-3-38, has never connected to s1, and still names s3 as its source.
-func TestReplicasShowAForkWhenThePrimaryWasNeverSeen(t *testing.T) {
+// TestOtherServersShowAFork: s2 has 0-3-38 from the former primary s3, which is unknown. Its channel has not connected to s1
+// and still shows the ID of s3. s1 was never seen, and s4 has applied its write 0-1-37.
+func TestOtherServersShowAFork(t *testing.T) {
 	t.Parallel()
+	const write = "0-1-37"
+	setLog := func(s *topology.Server, text string) { s.BinlogState = logOf(t, text) }
+	rewind := func(s *topology.Server) {
+		setLog(s, "0-3-34")
+		s.SlavePos, s.CurrentPos = s.BinlogState.Position(), s.BinlogState.Position()
+	}
 	for name, tc := range map[string]struct {
-		logged, received string // by s4
-		sourceID         uint64
-		lacking          string
+		change  func(f *Facts, s1, s2, s4 *topology.Server)
+		lacking string
 	}{
-		"s4 has applied what s1 wrote":       {"0-3-34,0-1-37", "0-1-37", 1, "0-1-37"},
-		"s4 has only received it":            {"0-3-34", "0-1-37", 1, "0-1-37"},
-		"s4 has restarted":                   {"0-3-34,0-1-37", "", 0, "0-1-37"},
-		"s4 has nothing that s3 wrote":       {"0-5-34,0-1-37", "0-1-37", 1, "0-1-37"},
-		"s2 was copied in a later term":      {"0-1-37,0-3-38", "0-3-38", 0, ""},
-		"the primary has the server_id 3":    {"0-3-34,0-1-37", "0-1-37", 3, ""},
-		"s4 knows nothing of what s1 logged": {"0-3-34", "0-3-34", 1, ""},
+		"s4 has applied the write": {func(_ *Facts, _, _, _ *topology.Server) {}, write},
+		"s4 has only received it":  {func(_ *Facts, _, _, s4 *topology.Server) { rewind(s4) }, write},
+		"s4 has it in its second channel": {func(_ *Facts, _, _, s4 *topology.Server) {
+			rewind(s4)
+			s4.Replication = append([]topology.Replication{{Name: "feed", Host: "elsewhere", Port: 3306}}, s4.Replication...)
+		}, write},
+		"s4 has restarted":             {func(_ *Facts, _, _, s4 *topology.Server) { s4.Replication[0].SourceServerID = 0 }, write},
+		"s4 has nothing that s3 wrote": {func(_ *Facts, _, _, s4 *topology.Server) { setLog(s4, "0-5-34,0-1-37") }, write},
+		"s2 has logged nothing":        {func(_ *Facts, _, s2, _ *topology.Server) { setLog(s2, "") }, write},
+		"s1 was seen, and is a copy": {func(_ *Facts, s1, _, _ *topology.Server) {
+			s1.EverSeen, s1.ServerID = true, 1
+			setLog(s1, write)
+		}, write},
+		"only the stored doubt names the write": {func(f *Facts, _, _, s4 *topology.Server) {
+			rewind(s4)
+			s4.Replication[0].Received, f.Unacknowledged = s4.SlavePos, logOf(t, write).Position()
+		}, write},
+		"nothing names the write": {func(_ *Facts, _, _, s4 *topology.Server) {
+			rewind(s4)
+			s4.Replication[0].Received = s4.SlavePos
+		}, ""},
+		"s2 was copied in a later term": {func(_ *Facts, _, _, s4 *topology.Server) { setLog(s4, "0-1-37,0-3-38") }, ""},
+		"s2 is a new copy of a later term": {func(_ *Facts, _, s2, s4 *topology.Server) {
+			setLog(s2, "")
+			setLog(s4, "0-1-37,0-3-38")
+		}, ""},
+		"the primary has the ID 3, and s4 is stale": {func(_ *Facts, _, s2, s4 *topology.Server) {
+			s2.Replication[0].ReadFile, s4.Replication = "binlog.000001", nil
+		}, ""},
 	} {
-		primary, forked := servingPair(t)
-		_, other := servingPair(t)
-		primary.BinlogState, primary.EverSeen, primary.ServerID = gtid.State{}, false, 0
-		forked.BinlogState, other.BinlogState = logOf(t, "0-3-38"), logOf(t, tc.logged)
-		forked.CurrentPos, other.CurrentPos = forked.BinlogState.Position(), other.BinlogState.Position()
-		forked.Replication = []topology.Replication{{Host: "db1", Port: 3306, SourceServerID: 3, Received: forked.CurrentPos}}
-		other.Name, other.Address, other.ServerID = "s4", "db4:3306", 4
-		other.Replication[0].Received, other.Replication[0].SourceServerID = logOf(t, tc.received).Position(), tc.sourceID
-		servers := []topology.Server{*primary, *forked, *other}
-		f := Facts{Servers: servers, Graph: topology.NewGraph(servers)}
-		require.Equal(t, tc.lacking, f.Lacking(1, logOf(t, "0-1-37").Position()), name)
-		if tc.received == "0-1-37" {
-			require.Equal(t, tc.lacking != "", f.isBehind(1, 2), name)
+		s1, s2 := servingPair(t)
+		_, s4 := servingPair(t)
+		s1.BinlogState, s1.EverSeen, s1.ServerID = gtid.State{}, false, 0
+		s4.Name, s4.Address, s4.ServerID = "s4", "db4:3306", 4
+		for s, log := range map[*topology.Server]string{s2: "0-3-38", s4: "0-3-34,0-1-37"} {
+			setLog(s, log)
+			s.SlavePos, s.CurrentPos = s.BinlogState.Position(), s.BinlogState.Position()
+			s.Replication[0].Received, s.Replication[0].UsesGTID, s.Replication[0].IO = s.SlavePos, true, "Connecting"
 		}
+		s2.Replication[0].SourceServerID, s4.Replication[0].ReadFile = 3, "binlog.000001"
+		var f Facts
+		tc.change(&f, s1, s2, s4)
+		f.Servers = []topology.Server{*s1, *s2, *s4}
+		f.Graph = topology.NewGraph(f.Servers)
+		require.Equal(t, tc.lacking, f.Lacking(1, logOf(t, write).Position()), name)
 	}
 }
 
