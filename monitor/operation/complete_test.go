@@ -147,7 +147,8 @@ func TestPrimaryThatStayedWritableNeedsTheSameProof(t *testing.T) {
 		"it has not rejoined":                {func(c *Cluster) { c.Deposed = []string{"s2"} }, true},
 		"it has rejoined since":              {func(c *Cluster) { c.Replaced = []string{"s2"} }, false},
 		"an operation has chosen it":         {func(c *Cluster) { c.Deposed, c.Successor = []string{"s2"}, "s2" }, false},
-		"it has replaced the failed primary": {func(c *Cluster) { c.RecordedPrimary, c.Deposed = "s2", []string{"s1"} }, false},
+		// A second failover may have adopted s1, and its record may be in the lost relay log.
+		"it once replaced the failed primary": {func(c *Cluster) { c.RecordedPrimary, c.Deposed = "s2", []string{"s1"} }, true},
 	} {
 		c := cluster(server(1, down, strong), server(2), replica(3, 1, lost, acknowledges))
 		c.Gaps = gapOf("s3", evidence.Discarded, "")

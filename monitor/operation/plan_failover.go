@@ -230,8 +230,7 @@ func (f *failoverPlanner) passesOver(i int) bool {
 // removes the channel, so a server that still has it may merely have started writable. An earlier primary may have stayed writable.
 func (f *failoverPlanner) mayBeUnchecked(i int) bool {
 	name := f.c.Servers[i].Name
-	succeeded := slices.Contains(f.c.Deposed, f.from.Name) // a failover has put the recorded primary in that server's place
-	wasPrimary := (name == f.c.RecordedPrimary && !succeeded) || slices.Contains(f.c.Deposed, name)
+	wasPrimary := name == f.c.RecordedPrimary || slices.Contains(f.c.Deposed, name)
 	return f.c.linkFrom(i, f.c.Primary) != nil || (wasPrimary && name != f.c.Successor)
 }
 
