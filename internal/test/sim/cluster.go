@@ -323,7 +323,7 @@ func newCluster(seed uint64, o Options, keep bool) *cluster {
 		}
 		l := &source{s: s, host: from.name, from: from, io: true, sql: true}
 		s.links = append(s.links, l)
-		l.begin()
+		l.startReceiver()
 	}
 	if o.Members {
 		c.lists = map[uint64]string{}

@@ -70,6 +70,12 @@ func (l *source) disconnect() {
 	l.epoch++
 }
 
+// startReceiver begins a new IO thread. Its semi-sync status follows the variable at once, before it has a connection.
+func (l *source) startReceiver() {
+	l.semi = l.s.semi.replica
+	l.begin()
+}
+
 // begin makes the IO thread connect.
 func (l *source) begin() {
 	l.disconnect()

@@ -396,7 +396,7 @@ func (s *server) boot() {
 	s.logf("starts (read_only %v)", s.readOnly)
 	for _, l := range s.links { // whoever had stopped it
 		l.io, l.sql = true, true
-		l.begin()
+		l.startReceiver()
 	}
 }
 

@@ -572,7 +572,7 @@ func (s *server) threads(start bool, name, which string, out *answer) (time.Dura
 		l.io, l.sql = l.io || io, l.sql || sql
 		l.byPerson = l.byPerson && (!l.io || !l.sql)
 		if !was && l.io {
-			l.begin()
+			l.startReceiver()
 		}
 		l.apply()
 		return 0, nil
