@@ -164,7 +164,8 @@ func (k *copyJob) detach(ctx context.Context, c Cluster, s Servers, st Step) (bo
 		return false, nil
 	}
 	target, _ := c.server(k.target)
-	if lacking := onlyReceivedBy(c, k.target); lacking != "" && (target.Up() || !k.forced) {
+	givenUp := k.forced && (!target.Up() || divergedFromPrimary(c, k.target))
+	if lacking := onlyReceivedBy(c, k.target); lacking != "" && !givenUp {
 		k.journal.detail(st, lacking)
 		return false, nil
 	}

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
 func TestRebuildOfAServerWrittenDuringTheCopy(t *testing.T) {
@@ -32,6 +34,33 @@ func TestRebuildOfAServerWrittenDuringTheCopy(t *testing.T) {
 				require.Contains(t, c.log, "s3: START SLAVE '' IO_THREAD")
 			}
 		})
+	}
+}
+
+// TestForcedRebuildOfADivergedReplica: s3 reports its own position as received, although s1 has sent it nothing.
+func TestForcedRebuildOfADivergedReplica(t *testing.T) {
+	t.Parallel()
+	const refused = sqlcode.MasterFatalErrorReadingBinlog
+	for name, tc := range map[string]struct {
+		applied, primary string
+		errno            uint64
+		deleted          bool
+	}{
+		"s1 has refused s3":             {"0-4-104", "0-1-100", refused, true},
+		"s3 has not been refused":       {"0-4-104", "0-1-100", 0, false},
+		"s2 can still get them from s1": {"0-4-104", "0-1-100,0-4-104", refused, false},
+		"some are only in a relay log":  {"0-4-102", "0-1-100", refused, false},
+	} {
+		c, r := copyingTo(t, nil)
+		c.driven(r, func() bool { return len(c.begins) == 1 })
+		c.frozen, c.p.Asks = true, true
+		s := c.server("s3")
+		s.BinlogState, s.CurrentPos, c.server("s1").BinlogState = state(tc.applied), position(tc.applied), state(tc.primary)
+		s.Replication[0].Received, s.Replication[0].IO, s.Replication[0].IOErrno = position("0-4-104"), "No", tc.errno
+		for range 10 {
+			c.at += r.Advance(t.Context(), c.look(), c)
+		}
+		require.Equal(t, tc.deleted, c.allowed, name)
 	}
 }
 

@@ -44,11 +44,16 @@ func TestReplicaOfAnEarlierPrimaryIsNotMostAdvanced(t *testing.T) {
 	c := cluster(server(1, at("0-4-34,0-1-37"), down), replica(2, 1, at("0-4-38"), received("0-4-38"), lost),
 		replica(3, 1, at("0-4-34,0-1-37"), received("0-1-37"), lost), server(4, at("0-4-38"), readOnly))
 	_, err := PlanFailover(c, policy(), Request{})
-	require.ErrorContains(t, err, "s3 and s2 each have transactions that the other lacks")
+	require.ErrorContains(t, err, "s2 and s3 each have transactions that the other lacks; s2 lacks the last writes of s1")
 
-	p, err := PlanFailover(c, policy(), Request{To: "s3", Force: true})
-	require.NoError(t, err)
-	require.Equal(t, "s3", p.To)
+	for named, promoted := range map[string]string{"": "s3", "s3": "s3", "s2": "s2"} {
+		_, err = PlanFailover(c, policy(), Request{To: named})
+		require.Error(t, err, named)
+		p, err := PlanFailover(c, policy(), Request{To: named, Force: true})
+		require.NoError(t, err, named)
+		require.Equal(t, promoted, p.To, named)
+		require.True(t, p.Lossy, named)
+	}
 }
 
 // TestFormerPrimaryReusesNoGTID: a crash has cut 0-2-101 from s2. Its successor s1 had applied that, and has failed too.

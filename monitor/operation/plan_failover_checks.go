@@ -2,6 +2,7 @@ package operation
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -50,6 +51,9 @@ func (f *failoverPlanner) explainAhead(reason evidence.Reason, fault topology.Fa
 	j := f.c.Index(reason.Server)
 	if fault.Code == "" && f.c.linkFrom(j, f.c.Primary) != nil && f.c.facts().Behind(j, donor) {
 		reason.Text = reason.Server + " and " + f.c.Servers[donor].Name + " each have transactions that the other lacks"
+		if f.c.facts().Forked(j) {
+			reason.Text += "; " + reason.Server + " lacks the last writes of " + f.from.Name
+		}
 		reason.Remedy = "compare the two and promote the one whose data you want to keep"
 		return reason
 	}
@@ -60,6 +64,9 @@ func (f *failoverPlanner) explainAhead(reason evidence.Reason, fault topology.Fa
 // chooseWithoutCatchUp chooses the named server, or else the most advanced eligible one.
 func (f *failoverPlanner) chooseWithoutCatchUp(candidates []candidate) succession {
 	ranking := selector{f.pl}.rank(candidates, unusable)
+	if continuing := (selector{f.pl}).rank(f.withoutForks(candidates), unusable); continuing.Best != "" {
+		ranking.Best, ranking.Reason = continuing.Best, continuing.Reason
+	}
 	name, reason := ranking.Best, ranking.Reason
 	switch {
 	case f.r.To != "" && f.r.To != name:
@@ -70,6 +77,18 @@ func (f *failoverPlanner) chooseWithoutCatchUp(candidates []candidate) successio
 	}
 	i := f.c.Index(name)
 	return succession{to: i, donor: i, reason: reason}
+}
+
+// withoutForks rules out the replicas that continue the history of a former primary. Their higher GTID numbers would
+// otherwise outrank the writes that the failed primary has confirmed.
+func (f *failoverPlanner) withoutForks(candidates []candidate) []candidate {
+	candidates = slices.Clone(candidates)
+	for i := range candidates {
+		if f.c.facts().Forked(i) {
+			candidates[i].grade = ineligible
+		}
+	}
+	return candidates
 }
 
 // checkNamed checks the operator's choice against the ranking.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -79,6 +80,18 @@ func onlyReceivedBy(c Cluster, target string) string {
 		why = fmt.Sprintf("%s has received %s, and %s has applied %s: waiting for it to catch up", target, link.Received, s.Name, s.CurrentPos)
 	}
 	return why
+}
+
+// divergedFromPrimary reports whether the primary has refused a replica, and lacks what that replica has applied.
+// No other replica can ever receive those transactions.
+func divergedFromPrimary(c Cluster, replica string) bool {
+	i := c.Index(replica)
+	link := c.linkFrom(i, c.Primary)
+	if link == nil || link.IOErrno != sqlcode.MasterFatalErrorReadingBinlog {
+		return false
+	}
+	primary := c.Servers[c.Primary]
+	return primary.Up() && hasApplied(c.Servers[i], link.Received) && !hasApplied(primary, link.Received)
 }
 
 // missingExternal is what replica s has applied from the given external channels and server to has not.

@@ -10,6 +10,17 @@ import (
 
 // This file answers when a higher MariaDB sequence number does not stand for a transaction with a lower number.
 
+// Forked reports whether replica i has gone past a write of the primary without it, while another replica has received that write.
+func (f Facts) Forked(i int) bool {
+	return slices.ContainsFunc(f.Graph.Replicas(f.Primary, false), func(j int) bool {
+		have := gtid.Progress{Received: f.link(j, f.Primary).Received, Applied: f.Servers[j].SlavePos}.Have()
+		return slices.ContainsFunc(have.Domains(), func(domain uint32) bool {
+			id, _ := have.Get(domain)
+			return f.primaryWrote(id) && f.skipped(i, id)
+		})
+	})
+}
+
 // skipped reports whether server i has passed the sequence number of a transaction without it. A log
 // with nothing of that writer proves nothing if the primary has the transaction: it may have come with a copy of the data.
 // That excuse needs a log that continues the primary's history.
