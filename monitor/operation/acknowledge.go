@@ -178,7 +178,7 @@ func (pl planner) rejoining(to int) (n int) {
 	c.Graph = topology.NewGraph(c.Servers)
 	for i, s := range c.Servers {
 		judged := i == pl.c.Primary || c.linkFrom(i, pl.c.Primary) != nil || c.linkFrom(i, to) != nil // by willFollow
-		if stray, _ := Stray(c, i); judged || stray == "" || s.ReadOnly != topology.Yes || !pl.rejoinsAcknowledging(i, to) {
+		if stray, _ := Stray(c, i); judged || stray == "" || !pl.readOnlyForRejoin(i) || !pl.rejoinsAcknowledging(i, to) {
 			continue
 		}
 		if _, err := PlanRejoin(c, pl.p, Request{Kind: Rejoin, To: s.Name, Automatic: true}, c.Histories[promoted.Name]); err == nil {
@@ -186,6 +186,21 @@ func (pl planner) rejoining(to int) (n int) {
 		}
 	}
 	return n
+}
+
+// readOnlyForRejoin reports whether server i is read-only, or the monitor can be expected to set it so without an operator.
+func (pl planner) readOnlyForRejoin(i int) bool {
+	s := &pl.c.Servers[i]
+	switch {
+	case !s.Writable():
+		return s.ReadOnly == topology.Yes
+	case pl.p.NoAcknowledger != NoAcknowledgerAsync:
+		return false // semi-sync stays on anyway, and the expectation must not waive the early repointing
+	case len(s.Replication) == 0 || slices.Contains(pl.c.Former, s.Name):
+		return false // its clients may still write, or wait for an acknowledgement that cannot come
+	}
+	// An applier that waits for an acknowledgement blocks read_only too, and the monitor ends that wait only on MariaDB.
+	return s.Flavor == topology.MariaDB || !s.SemiSync.PrimaryOn
 }
 
 // rejoinsAcknowledging reports whether server i is certain to acknowledge once it is rejoined to server to.

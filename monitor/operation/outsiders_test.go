@@ -33,3 +33,41 @@ func TestSemiSyncStaysOnForAReplicaOfAFormerPrimary(t *testing.T) {
 		require.Equal(t, !rejoins, pl.goesAsynchronous(pl.acknowledgers(1), 1))
 	}
 }
+
+// Without read_only in its my.cnf, a replica of a former primary is writable after a restart.
+func TestSemiSyncStaysOnForAWritableReplicaOfAFormerPrimary(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		change  func(*Cluster, *Policy)
+		counted bool
+	}{
+		"restarted":               {func(*Cluster, *Policy) {}, true},
+		"primary side on":         {func(c *Cluster, _ *Policy) { c.Servers[2].SemiSync.PrimaryOn = true }, true},
+		"written to":              {func(c *Cluster, _ *Policy) { c.Servers[2].BinlogState = state("0-1-100,0-3-101") }, false},
+		"itself a former primary": {func(c *Cluster, _ *Policy) { c.Former = append(c.Former, "s3") }, false},
+		"read_only unknown":       {func(c *Cluster, _ *Policy) { c.Servers[2].ReadOnly = topology.Unknown }, false},
+		"semi-sync stays anyway":  {func(_ *Cluster, p *Policy) { p.NoAcknowledger = NoAcknowledgerWait }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := cluster(server(1, down, strong), replica(2, 1, lost, acknowledges), replica(3, 4, lost, acknowledges), server(4, down))
+			c.Former, c.Servers[2].ReadOnly = []string{"s4"}, topology.No
+			p := policy(func(p *Policy) { p.NoAcknowledger, p.AutoRejoin = NoAcknowledgerAsync, true })
+			tc.change(&c, &p)
+			pl := newPlanner(c, p)
+			require.Equal(t, tc.counted, pl.rejoining(1) == 1)
+			require.Equal(t, !tc.counted && p.NoAcknowledger == NoAcknowledgerAsync, pl.goesAsynchronous(pl.acknowledgers(1), 1))
+		})
+	}
+}
+
+func TestWritableMySQLReplicaWhoseApplierCanHangIsNotReliedOn(t *testing.T) {
+	t.Parallel()
+	for _, primarySide := range []bool{true, false} {
+		c := cluster(server(1, down, strong), replica(2, 1, lost, acknowledges), replica(3, 4, lost, acknowledges), server(4, down))
+		s := &c.Servers[2]
+		s.Flavor, s.ReadOnly, s.SemiSync.PrimaryOn = topology.MySQL, topology.No, primarySide
+		pl := newPlanner(c, policy(func(p *Policy) { p.NoAcknowledger = NoAcknowledgerAsync }))
+		require.Equal(t, !primarySide, pl.readOnlyForRejoin(2))
+	}
+}
