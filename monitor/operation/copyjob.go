@@ -25,9 +25,11 @@ type copyJob struct {
 	journal *journal
 	target  string
 	// forced gives up what only the target has.
-	forced  bool
-	order   CopyOrder
-	running Copy
+	forced bool
+	// diverged is Plan.diverged.
+	diverged bool
+	order    CopyOrder
+	running  Copy
 	// allowed is set once the copy may delete the target's data.
 	allowed  bool
 	ended    bool
@@ -164,7 +166,7 @@ func (k *copyJob) detach(ctx context.Context, c Cluster, s Servers, st Step) (bo
 		return false, nil
 	}
 	target, _ := c.server(k.target)
-	givenUp := k.forced && (!target.Up() || divergedFromPrimary(c, k.target))
+	givenUp := (k.forced && !target.Up()) || (k.diverged && divergedFromPrimary(c, k.target))
 	if lacking := onlyReceivedBy(c, k.target); lacking != "" && !givenUp {
 		k.journal.detail(st, lacking)
 		return false, nil

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestRebuildOfAServerWrittenDuringTheCopy(t *testing.T) {
@@ -42,21 +43,29 @@ func TestForcedRebuildOfADivergedReplica(t *testing.T) {
 	t.Parallel()
 	const refused = sqlcode.MasterFatalErrorReadingBinlog
 	for name, tc := range map[string]struct {
-		applied, primary string
-		errno            uint64
-		deleted          bool
+		logged, primary string
+		errno           uint64
+		duringCopy      bool
+		deleted         bool
 	}{
-		"s1 has refused s3":             {"0-4-104", "0-1-100", refused, true},
-		"s3 has not been refused":       {"0-4-104", "0-1-100", 0, false},
-		"s2 can still get them from s1": {"0-4-104", "0-1-100,0-4-104", refused, false},
-		"some are only in a relay log":  {"0-4-102", "0-1-100", refused, false},
+		"s1 has refused s3":             {logged: "0-4-104", primary: "0-1-100", errno: refused, deleted: true},
+		"s3 has not been refused":       {logged: "0-4-104", primary: "0-1-100"},
+		"s2 can still get them from s1": {logged: "0-4-104", primary: "0-1-100,0-4-104", errno: refused},
+		"the log of s3 lacks some":      {logged: "0-4-102", primary: "0-1-100", errno: refused},
+		"the plan has not named them":   {logged: "0-4-104", primary: "0-1-100", errno: refused, duringCopy: true},
 	} {
-		c, r := copyingTo(t, nil)
+		diverge := func(s *topology.Server) {
+			s.BinlogState, s.CurrentPos = state(tc.logged), position("0-4-104")
+			s.Replication[0].Received, s.Replication[0].IO, s.Replication[0].IOErrno = s.CurrentPos, "No", tc.errno
+		}
+		target := replica(3, 1, looked)
+		if !tc.duringCopy {
+			diverge(&target)
+		}
+		c, r := copyingTo(t, nil, server(1), replica(2, 1), target)
 		c.driven(r, func() bool { return len(c.begins) == 1 })
-		c.frozen, c.p.Asks = true, true
-		s := c.server("s3")
-		s.BinlogState, s.CurrentPos, c.server("s1").BinlogState = state(tc.applied), position(tc.applied), state(tc.primary)
-		s.Replication[0].Received, s.Replication[0].IO, s.Replication[0].IOErrno = position("0-4-104"), "No", tc.errno
+		c.frozen, c.p.Asks, c.server("s1").BinlogState = true, true, state(tc.primary)
+		diverge(c.server("s3"))
 		for range 10 {
 			c.at += r.Advance(t.Context(), c.look(), c)
 		}

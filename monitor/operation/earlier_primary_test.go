@@ -54,6 +54,13 @@ func TestReplicaOfAnEarlierPrimaryIsNotMostAdvanced(t *testing.T) {
 		require.Equal(t, promoted, p.To, named)
 		require.True(t, p.Lossy, named)
 	}
+
+	// Without s3, the fork still has more of the shared history than a replica that lags.
+	c.Servers[2].Promotion = topology.MustNot
+	c = cluster(append(c.Servers, replica(5, 1, at("0-4-10"), received("0-4-10"), lost))...)
+	p, err := PlanFailover(c, policy(), Request{Force: true})
+	require.NoError(t, err)
+	require.Equal(t, "s2", p.To)
 }
 
 // TestFormerPrimaryReusesNoGTID: a crash has cut 0-2-101 from s2. Its successor s1 had applied that, and has failed too.

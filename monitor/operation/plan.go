@@ -82,6 +82,8 @@ type Plan struct {
 	intent reconcile.Intent
 	// forced is what the Request said.
 	forced bool
+	// diverged is true for a rebuild that was forced although only its target has some transactions, and the primary refuses it for them.
+	diverged bool
 	// vacates is true for a switchover from a primary that is about to stop.
 	vacates bool
 	// begun is how far an earlier rebuild of the target got.

@@ -51,7 +51,7 @@ func (f *failoverPlanner) explainAhead(reason evidence.Reason, fault topology.Fa
 	j := f.c.Index(reason.Server)
 	if fault.Code == "" && f.c.linkFrom(j, f.c.Primary) != nil && f.c.facts().Behind(j, donor) {
 		reason.Text = reason.Server + " and " + f.c.Servers[donor].Name + " each have transactions that the other lacks"
-		if f.c.facts().Forked(j) {
+		if f.c.facts().Forked(j, donor) {
 			reason.Text += "; " + reason.Server + " lacks the last writes of " + f.from.Name
 		}
 		reason.Remedy = "compare the two and promote the one whose data you want to keep"
@@ -80,15 +80,17 @@ func (f *failoverPlanner) chooseWithoutCatchUp(candidates []candidate) successio
 }
 
 // withoutForks rules out the replicas that continue the history of a former primary. Their higher GTID numbers would
-// otherwise outrank the writes that the failed primary has confirmed.
+// otherwise outrank the writes that the failed primary has confirmed. That helps only if a server with those writes is eligible.
 func (f *failoverPlanner) withoutForks(candidates []candidate) []candidate {
-	candidates = slices.Clone(candidates)
+	kept := slices.Clone(candidates)
 	for i := range candidates {
-		if f.c.facts().Forked(i) {
-			candidates[i].grade = ineligible
+		for j, holder := range candidates {
+			if holder.grade < ineligible && f.c.facts().Forked(i, j) {
+				kept[i].grade = ineligible
+			}
 		}
 	}
-	return candidates
+	return kept
 }
 
 // checkNamed checks the operator's choice against the ranking.

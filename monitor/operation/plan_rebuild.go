@@ -90,6 +90,7 @@ func PlanRebuild(c Cluster, p Policy, r Request, f RebuildFacts) (Plan, error) {
 	resumed := r.From == "" && x.canResume()
 	x.checkTarget(resumed)
 	plan := Plan{Kind: Rebuild, To: x.t.Name, forced: r.Force, begun: f.Begun.Phase}
+	plan.diverged = r.Force && divergedFromPrimary(c, x.t.Name) && onlyThere(x.t, c.Servers[c.Primary]) != ""
 	if resumed {
 		plan.From = f.Begun.Donor
 		plan.Reason = fmt.Sprintf("%s already has the data of %s as of %s from an earlier attempt", x.t.Name, f.Begun.Donor, f.Begun.Position)

@@ -82,7 +82,7 @@ func onlyReceivedBy(c Cluster, target string) string {
 	return why
 }
 
-// divergedFromPrimary reports whether the primary has refused a replica, and lacks what that replica has applied.
+// divergedFromPrimary reports whether the primary has refused a replica, and lacks what that replica has logged.
 // No other replica can ever receive those transactions.
 func divergedFromPrimary(c Cluster, replica string) bool {
 	i := c.Index(replica)
@@ -90,8 +90,9 @@ func divergedFromPrimary(c Cluster, replica string) bool {
 	if link == nil || link.IOErrno != sqlcode.MasterFatalErrorReadingBinlog {
 		return false
 	}
-	primary := c.Servers[c.Primary]
-	return primary.Up() && hasApplied(c.Servers[i], link.Received) && !hasApplied(primary, link.Received)
+	primary, log := c.Servers[c.Primary], c.Servers[i].BinlogState
+	logged := link.Received.Except(log.Contains, log.Set()).IsEmpty()
+	return primary.Up() && logged && !hasApplied(primary, link.Received)
 }
 
 // missingExternal is what replica s has applied from the given external channels and server to has not.

@@ -80,7 +80,8 @@ func Start(id string, plan Plan, p Policy, r Request, s Servers) *Run {
 	run.events = eventMover{journal: run.journal}
 	run.applier = applier{journal: run.journal, sessions: &run.sessions, mayKill: plan.freesReplicas(), remedies: map[int]string{}}
 	run.release = acknowledgerRelease{askedAt: map[string]time.Duration{}}
-	run.copy = copyJob{journal: run.journal, target: plan.To, forced: plan.forced, order: CopyOrder{Phase: plan.begun}}
+	run.copy = copyJob{journal: run.journal, target: plan.To, forced: plan.forced, diverged: plan.diverged,
+		order: CopyOrder{Phase: plan.begun}}
 	run.flashback.mark, run.loss = plan.marked, plan.loss
 	if _, keeps := s.(keeper); !keeps {
 		run.followUps = followUpLanes(plan.Then)

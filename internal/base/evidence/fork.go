@@ -10,14 +10,16 @@ import (
 
 // This file answers when a higher MariaDB sequence number does not stand for a transaction with a lower number.
 
-// Forked reports whether replica i has gone past a write of the primary without it, while another replica has received that write.
-func (f Facts) Forked(i int) bool {
-	return slices.ContainsFunc(f.Graph.Replicas(f.Primary, false), func(j int) bool {
-		have := gtid.Progress{Received: f.link(j, f.Primary).Received, Applied: f.Servers[j].SlavePos}.Have()
-		return slices.ContainsFunc(have.Domains(), func(domain uint32) bool {
-			id, _ := have.Get(domain)
-			return f.primaryWrote(id) && f.skipped(i, id)
-		})
+// Forked reports whether server i has gone past a write of the primary without it, and the direct replica j has that write.
+func (f Facts) Forked(i, j int) bool {
+	link := f.link(j, f.Primary)
+	if link == nil {
+		return false
+	}
+	have := gtid.Progress{Received: link.Received, Applied: f.Servers[j].SlavePos}.Have()
+	return slices.ContainsFunc(have.Domains(), func(domain uint32) bool {
+		id, _ := have.Get(domain)
+		return f.primaryWrote(id) && f.skipped(i, id)
 	})
 }
 
