@@ -177,10 +177,29 @@ func (w worker) proveEarlierAttempt(ctx context.Context, found *operation.Findin
 	return err
 }
 
-// primaryHas takes the primary's history from a note: the commits in it may have been confirmed. A damaged note proves nothing.
+// primaryHas takes the primary's history from a note: the commits in it may have been confirmed. Only those that the server has
+// count, because a later failover can drop the waiting commits of that primary. A damaged note proves nothing.
 func (w worker) primaryHas(noted string) bool {
 	then, err := parseHistory(w.Server.Flavor, noted)
+	if err == nil && !w.Server.BinlogState.IsEmpty() {
+		then, err = sharedHistory(w.Server.Flavor, then, w.Server.BinlogState)
+	}
 	return err == nil && salvage.Covers(w.Primary.BinlogState, then)
+}
+
+// sharedHistory returns the transactions that both histories have.
+func sharedHistory(flavor topology.Flavor, a, b gtid.State) (gtid.State, error) {
+	if flavor == topology.MySQL {
+		return gtid.StateOfSet(a.Set().Intersect(b.Set())), nil
+	}
+	var shared []gtid.GTID
+	for id := range a.All() {
+		if other, found := b.Get(id.Domain, id.Server); found {
+			id.Seq = min(id.Seq, other.Seq)
+			shared = append(shared, id)
+		}
+	}
+	return gtid.NewState(shared...)
 }
 
 // proveReleased reports whether an earlier attempt, by any monitor, has ended the last waits without confirming a commit.
