@@ -11,9 +11,9 @@
 //   - [Facts.MayHandOver] decides whether the primary may be replaced in a switchover.
 //   - [Facts.MayResume] decides whether a restarted primary may become writable again.
 //   - [MayServe] decides whether the data of a server is fit for reads, for a vote or for a copy.
-//   - [Facts.Omitted] decides whether a filter keeps the readers away from a replica.
+//   - [Scene.Omitted] decides whether a filter keeps the readers away from a replica.
 //   - [MayDiscard] decides whether healing may discard the transactions that only one server has.
-//   - [Facts.FilteredRows] decides whether a rebuild would delete the only copy of rows that a filter has kept from the primary.
+//   - [Scene.FilteredRows] decides whether a rebuild would delete the only copy of rows that a filter has kept from the primary.
 //
 // Except for Omitted and FilteredRows, these functions answer with a [Verdict]. Its reasons are the refusal codes in
 // docs/reference/codes.md. One kind of reason is a [Taint], which leaves a server unused although it looks healthy, for example

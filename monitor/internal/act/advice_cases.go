@@ -5,7 +5,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
-	"github.com/lockstep-ha/lockstep/monitor/internal/planinput"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -24,7 +23,7 @@ func (l *Leader) observeCases(s *snapshot.Snapshot, server string) report.Case {
 	cases |= caseIf(report.Suspect, sv.Suspect)
 	cases |= caseIf(report.Standalone, len(sv.Replication) == 0)
 	cases |= caseIf(report.ExtraRows, sv.BinlogClosed || p != nil && sv.UnloggedBeyond(p) != "")
-	cases |= caseIf(report.FilteredRows, planinput.FilteredRows(s, i) != "")
+	cases |= caseIf(report.FilteredRows, s.Scene().FilteredRows(i) != "")
 	cases |= caseIf(report.OutdatedChannel, slices.ContainsFunc(sv.Replication, isOutdated))
 	if len(sv.Replication) != 1 {
 		return cases

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -76,6 +77,11 @@ func (s *Snapshot) Current() (*topology.Server, int) {
 		return &s.Servers[i], i
 	}
 	return nil, -1
+}
+
+// Scene returns the servers around the current primary, for the questions of package evidence that need no record.
+func (s *Snapshot) Scene() evidence.Scene {
+	return evidence.Scene{Servers: s.Servers, Graph: s.Graph, Primary: s.Index(s.Primary.Current)}
 }
 
 // Serving reports whether the current primary is writable and advertised.
