@@ -42,7 +42,7 @@ const (
 	DataFault
 	// ExtraRows is a server that may have rows which are in no binary log, and which the primary lacks.
 	ExtraRows
-	// FilteredRows is a server that may have the only copy of filtered rows: see evidence.Facts.FilteredRows.
+	// FilteredRows is a server that may have the only copy of filtered rows: see evidence.Scene.FilteredRows.
 	FilteredRows
 	// MerelyStopped is a replica of the primary that was stopped without an error, and has applied its relay log.
 	MerelyStopped
