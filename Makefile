@@ -117,7 +117,7 @@ sim-pairs: ## simulate every pair of 25 faults at 41 time offsets: 25,625 runs, 
 
 .PHONY: sim-model
 sim-model: ## exhaustively check all states of small clusters: election, handover, publication, choice of the primary, failover plans (9 minutes)
-	$(GO) test -count=1 -v -timeout 0 -run '^(TestModel|TestHandoverModel|TestFollowModel|TestChoiceIsSound|TestEveryFailoverPlan)$$' ./election ./election/leader ./locks ./topology ./monitor/operation -exhaustive
+	$(GO) test -count=1 -v -timeout 0 -run '^(TestModel|TestHandoverModel|TestFollowModel|TestChoiceIsSound|TestEveryFailoverPlan)$$' ./election ./election/leader ./locks ./topology ./internal/planning -exhaustive
 
 .PHONY: sim-mutants
 sim-mutants: ## run mutation tests: break one rule in the code at a time and report which invariant detects it

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/internal/advertise"
+	"github.com/lockstep-ha/lockstep/monitor/internal/assess"
 	"github.com/lockstep-ha/lockstep/monitor/internal/checks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
@@ -170,7 +171,7 @@ func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	if f, lingers := b.store.Pause.Lingering(s); lingers {
 		blockers = append(blockers, readiness.Blocker{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy})
 	}
-	addReadiness(v, readiness.Input{
+	addReadiness(v, assess.Input{
 		Sight: sight, Voters: voters(s.Servers, s.Rows), ListStored: b.list.Version > 0, Monitors: blockers,
 		UnknownAcknowledgers: b.checks.Acks.UnknownClients(), LoginUnverified: b.checks.Logins.Unverified(),
 		Startups: b.store.Startups.Get(), EpochKept: sight.Primary >= 0 && b.store.Epoch.Kept(s.Servers, s.Servers[sight.Primary].Site),

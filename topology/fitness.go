@@ -16,7 +16,7 @@ import (
 // shared with the other servers.
 //
 // A broken path between two hosts is no defect, because it is only a prediction. Checks.PathTo in package checks finds such a path,
-// package monitor announces it and decides when to believe it, and monitor/operation/successor_reach.go uses it to choose among
+// package monitor announces it and decides when to believe it, and internal/planning/successor_reach.go uses it to choose among
 // equally good successors.
 
 // Unfit lists the defects of the data and the settings of server i that speak against making it the primary. Every

@@ -9,7 +9,7 @@ package main
 // failover.go. Their procedures are in the packages below internal/app:
 //
 //   - status, wait, failover, switchover and all other commands that ask a daemon use apiclient. An operation is planned and run in
-//     the daemon, by monitor/operation.
+//     the daemon, by internal/planning.
 //   - init uses onboard/discover, onboard/draft and maxscale.
 //   - prepare uses onboard/prepare.
 //   - check uses check.

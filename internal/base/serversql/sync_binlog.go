@@ -6,7 +6,7 @@ import (
 )
 
 // These statements let a MariaDB replica apply a backlog without syncing its binary log.
-// monitor/operation/plan_failover_sync.go says why that is safe.
+// internal/planning/plan_failover_sync.go says why that is safe.
 
 // RelaxedSyncBinlog is the value of sync_binlog during a catch-up. It has the effect of 0, and tells every monitor that the
 // value was 1. Other releases read it, so it must not change.

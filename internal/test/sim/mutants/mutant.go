@@ -24,7 +24,7 @@ const (
 	locks       = "locks"
 	topology    = "topology"
 	monitor     = "monitor"
-	operation   = "monitor/operation"
+	operation   = "internal/planning"
 	executor    = "monitor/internal/executor"
 	failover    = "monitor/internal/failover"
 	follower    = "monitor/internal/follower"
