@@ -22,10 +22,7 @@ type Hook struct {
 	URL     string
 	// Secret signs what is posted; "" for no signature.
 	Secret string
-	// Events and Clusters say which events; all where empty. If Events has [ReplicaReturned] and lacks
-	// [ReplicaOverdue], the hook gets that delayed alarm as [ReplicaDown], instead of the immediate event.
-	// ReplicaReturned for a server that was not overdue goes only to a hook that gets the immediate event, or that
-	// names only the return while another hook names only [ReplicaDown].
+	// Events and Clusters say which events; all where empty.
 	Events, Clusters []string
 	// OnlyPrimaryMonitor leaves events out that another monitor tells too.
 	OnlyPrimaryMonitor bool
@@ -35,44 +32,10 @@ type Hook struct {
 	Retries int
 }
 
-func (h Hook) lists(event string) bool { return len(h.Events) == 0 || slices.Contains(h.Events, event) }
-
-func (h Hook) serves(cluster string) bool {
-	return len(h.Clusters) == 0 || slices.Contains(h.Clusters, cluster)
-}
-
 func (h Hook) wants(e Event) bool {
-	return h.lists(e.Name) && h.serves(e.Cluster) && (e.PrimaryMonitor || !h.OnlyPrimaryMonitor)
-}
-
-// delaysReplicaDown reports whether the hook may have been written for release 0.8.0, which introduced ReplicaReturned and
-// called the delayed alarm ReplicaDown.
-func (h Hook) delaysReplicaDown() bool {
-	return slices.Contains(h.Events, ReplicaReturned) && !slices.Contains(h.Events, ReplicaOverdue)
-}
-
-// endsImmediateDown reports whether ReplicaReturned ends an immediate ReplicaDown for the hook.
-func (h Hook) endsImmediateDown(cluster string, all []Hook) bool {
-	if h.lists(ReplicaDown) || h.lists(ReplicaOverdue) {
-		return h.lists(ReplicaDown) && !h.delaysReplicaDown()
-	}
-	// One hook can take a replica out of a pool, and another put it back.
-	return slices.ContainsFunc(all, func(other Hook) bool {
-		return other.serves(cluster) && other.lists(ReplicaDown) && !other.lists(ReplicaReturned)
-	})
-}
-
-// adapt returns an event as the hook knows it, and whether the hook wants it. The hook is one of all.
-func (h Hook) adapt(e Event, all []Hook) (Event, bool) {
-	switch {
-	case e.Name == ReplicaDown && h.delaysReplicaDown():
-		return e, false
-	case e.Name == ReplicaOverdue && h.delaysReplicaDown():
-		e.Name = ReplicaDown
-	case e.Name == ReplicaReturned && e.Code == ReplicaDown:
-		return e, h.wants(e) && h.endsImmediateDown(e.Cluster, all)
-	}
-	return e, h.wants(e)
+	listed := len(h.Events) == 0 || slices.Contains(h.Events, e.Name)
+	served := len(h.Clusters) == 0 || slices.Contains(h.Clusters, e.Cluster)
+	return listed && served && (e.PrimaryMonitor || !h.OnlyPrimaryMonitor)
 }
 
 const (
@@ -145,13 +108,9 @@ func (h *Hooks) Offer(e Event) {
 	h.counters.events.WithLabelValues(e.Cluster, e.Name).Inc()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := make([]Hook, len(h.workers))
-	for i, w := range h.workers {
-		all[i] = w.current()
-	}
-	for i, w := range h.workers {
-		if adapted, wanted := all[i].adapt(e, all); wanted {
-			w.put(adapted)
+	for _, w := range h.workers {
+		if w.current().wants(e) {
+			w.put(e)
 		}
 	}
 }

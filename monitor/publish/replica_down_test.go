@@ -49,7 +49,6 @@ func requireDelivered(t *testing.T, want string, events ...string) {
 	command := []string{"/bin/sh", "-c", `printf '%s ' "$LOCKSTEP_EVENT@$LOCKSTEP_EVENT_ID" >>"$0"`, file}
 	hooks := NewHooks(zerolog.Nop(), nil)
 	hooks.Set([]Hook{
-		{Name: "must not affect the others", Command: []string{"/bin/true"}, Events: []string{ReplicaDown, ReplicaReturned}},
 		{Name: "command", Command: command, Events: events},
 		{Name: "webhook", URL: server.URL, Events: events},
 	})
@@ -63,49 +62,12 @@ func requireDelivered(t *testing.T, want string, events ...string) {
 	require.Equal(t, posted.String(), string(ran))
 }
 
-func TestReplicaDownWaitsOnlyForHooksThatNameTheReturn(t *testing.T) {
+func TestHookGetsTheEventsThatItNames(t *testing.T) {
 	const all = "replica_down@10 replica_returned@49 replica_down@100 replica_overdue@160 replica_returned@229"
 	requireDelivered(t, "replica_down@10 replica_down@100", ReplicaDown)
-	requireDelivered(t, "replica_down@160 replica_returned@229", ReplicaDown, ReplicaReturned)
-	requireDelivered(t, "replica_returned@229", ReplicaReturned)
-	requireDelivered(t, "replica_overdue@160 replica_returned@229", ReplicaOverdue, ReplicaReturned)
+	requireDelivered(t, "replica_down@10 replica_returned@49 replica_down@100 replica_returned@229", ReplicaDown, ReplicaReturned)
+	requireDelivered(t, "replica_returned@49 replica_returned@229", ReplicaReturned)
+	requireDelivered(t, "replica_returned@49 replica_overdue@160 replica_returned@229", ReplicaOverdue, ReplicaReturned)
 	requireDelivered(t, all, ReplicaDown, ReplicaOverdue, ReplicaReturned)
 	requireDelivered(t, all)
-}
-
-// These are the lists in the manual of 0.8.0.
-func TestReleasedMailAndChatHooksIgnoreAShortAbsence(t *testing.T) {
-	for _, list := range []string{
-		"failover_done failover_failed switchover_failed replica_down replica_returned fault_raised fault_cleared",
-		"failover_done failover_failed switchover_done switchover_failed outage outage_ended replica_down replica_returned",
-	} {
-		requireDelivered(t, "replica_down@160 replica_returned@229", strings.Fields(list)...)
-	}
-}
-
-// In 0.8.0, one hook could take a replica out of a pool, and another put it back.
-func TestPairOfEventsInTwoHooks(t *testing.T) {
-	earlyReturn := Event{Name: ReplicaReturned, Code: ReplicaDown, Cluster: "main"}
-	takesOut := Hook{Events: []string{ReplicaDown}}
-	for name, tc := range map[string]struct {
-		other  Hook
-		events []string
-		want   bool
-	}{
-		"the other hook lacks the return":       {takesOut, []string{ReplicaReturned}, true},
-		"the other hook gets the return itself": {Hook{}, []string{ReplicaReturned}, false},
-		"the other hook waits for the alarm":    {Hook{Events: []string{ReplicaOverdue}}, []string{ReplicaReturned}, false},
-		"the other hook is for another cluster": {Hook{Events: takesOut.Events, Clusters: []string{"b"}}, []string{ReplicaReturned}, false},
-		"the hook has the delayed replica_down": {takesOut, []string{ReplicaDown, ReplicaReturned}, false},
-		"the hook has replica_overdue":          {takesOut, []string{ReplicaOverdue, ReplicaReturned}, false},
-	} {
-		file := filepath.Join(t.TempDir(), "ran")
-		tc.other.Name, tc.other.Command = "out", []string{"/bin/true"}
-		hooks := NewHooks(zerolog.Nop(), nil)
-		hooks.Set([]Hook{{Name: "in", Command: []string{"touch", file}, Events: tc.events}, tc.other})
-		hooks.Offer(earlyReturn)
-		require.NoError(t, hooks.Close(t.Context()))
-		_, err := os.Stat(file)
-		require.Equal(t, tc.want, err == nil, name)
-	}
 }
