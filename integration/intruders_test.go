@@ -84,7 +84,8 @@ func intruders(t *testing.T, version string) {
 		} else {
 			v := until(t, m, 10*time.Second, "the fault", hasFault("forged_server_lock", "s1"))
 			kill := fmt.Sprintf("KILL %d on s1", id)
-			require.Contains(t, monitor.OutageOf(v).Remedy, kill)
+			require.NotNil(t, v.Outage)
+			require.Contains(t, v.Outage.Remedy, kill)
 			require.Contains(t, v.Readiness.Blockers[0].Remedy, kill, "%v", v.Readiness.Blockers)
 			require.NotContains(t, fmt.Sprint(v.Reason, v.Readiness.Blockers), "other monitors")
 			require.Len(t, v.Monitors, 1)

@@ -16,7 +16,8 @@ func TestOutageHasTheRemedyOfThePrimarysObstacle(t *testing.T) {
 	} {
 		v := View{Tick: 1, Holder: HolderCanFailOver, outage: outageFacts{primary: "s1"},
 			Faults: []FaultView{{Code: code, Server: "s2", Remedy: "mend s2"}, {Code: code, Server: "s1", Remedy: "mend s1"}}}
-		require.Equal(t, obstructs, OutageOf(v).Remedy == "Mend s1", code)
+		v.conclude()
+		require.Equal(t, obstructs, v.Outage.Remedy == "Mend s1", code)
 		require.Equal(t, obstructs, v.obstacle("s1").Code == code, code)
 	}
 }

@@ -36,17 +36,13 @@ func (d Diagnosis) String() string {
 	return sentences(d.Happened, d.Means, d.Action, d.Command)
 }
 
-// DiagnosesOf computes View.Diagnoses. A client needs it only for the view of an older daemon, which lacks that field.
+// DiagnosesOf computes View.Diagnoses. A program needs it only after it has changed a view.
 func DiagnosesOf(v View) []Diagnosis { return diagnoser{&v}.diagnose() }
 
 // diagnoser finds the root causes of what is wrong in a view, and words them. It only reads the view, and has no state.
 type diagnoser struct{ *View }
 
 func (v diagnoser) diagnose() []Diagnosis {
-	if v.Outage != nil { // the older daemon had facts for this text that its view lacks
-		return []Diagnosis{{Code: readiness.CodeOutage, Happened: v.sentence(v.Outage.Text), Means: "No server takes writes.",
-			Action: v.capital(cmp.Or(v.Outage.Remedy, "wait."))}}
-	}
 	if v.switchingOver() {
 		return []Diagnosis{v.diagnoseSwitchover()}
 	}

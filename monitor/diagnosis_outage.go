@@ -15,15 +15,6 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// OutageOf computes View.Outage. A client needs it only for the view of an older daemon, which lacks that field.
-func OutageOf(v View) *OutageView {
-	if !v.critical() || v.Primary == nil && v.Health == HealthWarning {
-		return nil
-	}
-	d, _ := diagnoser{&v}.diagnoseOutage()
-	return diagnoser{&v}.outageView(d)
-}
-
 func (v diagnoser) outageView(d Diagnosis) *OutageView {
 	o := &OutageView{Text: d.String(), Since: v.outageBegan(), Unconfirmed: v.outageUnconfirmed()}
 	switch {

@@ -20,7 +20,7 @@ const (
 	HealthCritical Health = "critical"
 )
 
-// HealthOf computes View.Health. A client needs it only for the view of an older daemon, where that field is empty.
+// HealthOf computes View.Health. A program needs it only after it has changed a view.
 func HealthOf(v View) Health {
 	if v.Standby != nil {
 		return v.standbyHealth()
@@ -66,11 +66,7 @@ func (f FaultView) obstructs(primary string) bool {
 }
 
 func (v View) failoverBlocked() bool {
-	o := v.Operations
-	if v.Readiness.State == "" { // a daemon from before the verdict
-		return o.AutoFailover && (o.Paused != "" || o.Blocked != "" || o.Next == "")
-	}
-	return o.AutoFailover && len(v.Readiness.Blockers) > 0
+	return v.Operations.AutoFailover && len(v.Readiness.Blockers) > 0
 }
 
 // standbyHealth is the health of a standby, for which the lack of a primary is normal.

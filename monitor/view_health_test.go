@@ -31,25 +31,23 @@ func TestHealth(t *testing.T) {
 			"witness":           witness,
 			"must_not":          func(v *View) { detach(v); v.Servers[1].Promotion = string(topology.MustNot) },
 			"auto_failover off": func(v *View) { block(v); v.Operations.AutoFailover = false },
-			"older daemon":      func(v *View) { v.Readiness, v.Operations.Next = readiness.Verdict{}, "s2" },
 		},
 		HealthWarning: {
-			"full disk of a replica":           fault(topology.CodeDiskFull, "s2"),
-			"other fault of the primary":       fault("binlog_format", "s1"),
-			"lag":                              label(topology.LabelLagging),
-			"maintenance":                      label(topology.LabelMaintenance),
-			"drain":                            label(topology.LabelDrained),
-			"detached":                         detach,
-			"witness in maintenance":           func(v *View) { witness(v); label(topology.LabelMaintenance)(v) },
-			"witness down":                     func(v *View) { witness(v); v.Servers[1].Evidence = topology.Refused.String() },
-			"offline":                          label(topology.LabelOffline),
-			"unfit":                            func(v *View) { label(topology.LabelDrained)(v); v.Servers[1].Unfit = "it lacks rows" },
-			"not probed":                       func(v *View) { v.Servers[1].Evidence = topology.NotAsked.String() },
-			"channel of the primary":           func(v *View) { v.Servers[0].Replication = []ReplicationView{{IO: "No", SQL: "No"}} },
-			"blocker":                          block,
-			"connecting":                       func(v *View) { v.Servers[1].Replication[0].IO = "Connecting" },
-			"down":                             func(v *View) { v.Servers[1].Evidence = topology.Refused.String() },
-			"older daemon without a successor": func(v *View) { v.Readiness = readiness.Verdict{} },
+			"full disk of a replica":     fault(topology.CodeDiskFull, "s2"),
+			"other fault of the primary": fault("binlog_format", "s1"),
+			"lag":                        label(topology.LabelLagging),
+			"maintenance":                label(topology.LabelMaintenance),
+			"drain":                      label(topology.LabelDrained),
+			"detached":                   detach,
+			"witness in maintenance":     func(v *View) { witness(v); label(topology.LabelMaintenance)(v) },
+			"witness down":               func(v *View) { witness(v); v.Servers[1].Evidence = topology.Refused.String() },
+			"offline":                    label(topology.LabelOffline),
+			"unfit":                      func(v *View) { label(topology.LabelDrained)(v); v.Servers[1].Unfit = "it lacks rows" },
+			"not probed":                 func(v *View) { v.Servers[1].Evidence = topology.NotAsked.String() },
+			"channel of the primary":     func(v *View) { v.Servers[0].Replication = []ReplicationView{{IO: "No", SQL: "No"}} },
+			"blocker":                    block,
+			"connecting":                 func(v *View) { v.Servers[1].Replication[0].IO = "Connecting" },
+			"down":                       func(v *View) { v.Servers[1].Evidence = topology.Refused.String() },
 		},
 		HealthCritical: {
 			"offline_mode":    fault("offline_mode", "s1"),
@@ -67,7 +65,7 @@ func TestHealth(t *testing.T) {
 			}, Operations: OperationsView{AutoFailover: true}}
 			change(&v)
 			require.Equal(t, want, v.at(time.Second).Health, name)
-			if want != HealthOK && v.Readiness.State != "" { // an older daemon's view lacks the blockers
+			if want != HealthOK {
 				require.NotEmpty(t, v.at(time.Second).Diagnoses, name)
 			}
 		}

@@ -12,18 +12,10 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-// diagnoses are the daemon's, or are computed here for an older daemon.
-func diagnoses(v monitor.View) []monitor.Diagnosis {
-	if len(v.Diagnoses) > 0 {
-		return v.Diagnoses
-	}
-	return monitor.DiagnosesOf(v)
-}
-
 // foldDiagnoses returns the problems of a view as an operator reads them.
 func foldDiagnoses(v monitor.View) []problems.Paragraph {
 	var all []problems.Diagnosis
-	for _, d := range diagnoses(v) {
+	for _, d := range v.Diagnoses {
 		all = append(all,
 			problems.Diagnosis{Code: d.Code, Server: d.Server, Happened: d.Happened, Means: d.Means, Action: d.Action, Command: d.Command})
 	}
@@ -35,7 +27,7 @@ func foldDiagnoses(v monitor.View) []problems.Paragraph {
 
 // addressed gives the commands of a view's diagnoses the flags that they need to reach the same daemon and cluster.
 func (a *app) addressed(v monitor.View, nameCluster bool) monitor.View {
-	v.Diagnoses = slices.Clone(diagnoses(v))
+	v.Diagnoses = slices.Clone(v.Diagnoses)
 	for i := range v.Diagnoses {
 		d := &v.Diagnoses[i]
 		d.Command = a.addressCommand(d.Command, v, nameCluster)

@@ -137,7 +137,10 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	stop()
 	cancel()
 	err = <-done
-	view.Faults = append(slices.Clip(view.Faults), further...)
+	if len(further) > 0 {
+		view.Faults = append(slices.Clip(view.Faults), further...)
+		view.Diagnoses = monitor.DiagnosesOf(view)
+	}
 	view.Monitor.Name, view.Monitor.Reason = "lockstepctl", "queries the servers directly and takes no lock"
 	return view, err
 }

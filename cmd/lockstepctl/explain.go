@@ -56,7 +56,7 @@ func explainCommand(a *app) *cobra.Command {
 			if !verbose && len(e.Diagnoses)+len(e.Servers)+len(e.progress) == 0 && e.Readiness.Ready && e.hasPrimary {
 				return answer{data: e, text: func(p *page) { writeHealthy(p, v, e) }}, nil
 			}
-			if verbose || len(e.Diagnoses) == 0 || e.Readiness.State == "" {
+			if verbose || len(e.Diagnoses) == 0 {
 				return answer{data: e, text: func(p *page) { writeExplanation(p, e) }}, nil
 			}
 			return answer{data: e, text: func(p *page) { writeDiagnoses(p, e, a.addressedParagraphs(v)) }}, nil
@@ -74,7 +74,7 @@ func explain(v monitor.View) explanation {
 	if v.Primary != nil {
 		e.role = "The primary is " + clean(v.Primary.Name) + ". " + e.role
 	}
-	e.Outage, e.Diagnoses, e.progress, e.awaitsWritable = v.Outage, diagnoses(v), explainProgress(v.Operations), awaitsWritable(v)
+	e.Outage, e.Diagnoses, e.progress, e.awaitsWritable = v.Outage, v.Diagnoses, explainProgress(v.Operations), awaitsWritable(v)
 	for _, s := range v.Servers {
 		if text := explainServer(s); text != "" {
 			e.Servers = append(e.Servers, text)

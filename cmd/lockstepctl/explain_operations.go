@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
@@ -35,9 +34,6 @@ func explainOperations(v monitor.View) []string {
 		if !down && !slices.ContainsFunc(v.Readiness.Blockers, explains) {
 			out = append(out, sentence("Server %s cannot be promoted: %s", name, o.Rejected[name]))
 		}
-	}
-	if v.Readiness.State == "" { // an older daemon; otherwise the verdict says it
-		out = append(out, explainAutomatic(v))
 	}
 	return out
 }
@@ -90,12 +86,10 @@ func explainNext(v monitor.View) string {
 		who = v.Primary.Name
 	}
 	switch {
-	case o.Next != "" && (o.Failed || v.Readiness.State != ""): // the verdict says whether it would be promoted
+	case o.Next != "": // the verdict says whether it would be promoted
 		return sentence("Server %s is the failover candidate: %s", o.Next, o.Why)
 	case o.Failed:
 		return sentence("Failover is not possible: %s", o.Why)
-	case o.Next != "":
-		return sentence("If %s failed now, %s would be promoted: %s", who, o.Next, o.Why)
 	case v.Primary == nil && len(o.Rejected) == 0:
 		return sentence("Failover would not be possible: %s", o.Why)
 	}
@@ -116,23 +110,4 @@ func rejectedOrder(v monitor.View) []string {
 		}
 	}
 	return out
-}
-
-// explainAutomatic says whether the monitor would fail over by itself.
-func explainAutomatic(v monitor.View) string {
-	o := v.Operations
-	const nothing = "This monitor does not fail over automatically: "
-	switch {
-	case !o.AutoFailover:
-		return sentence(nothing + "auto_failover is off")
-	case v.Monitor.Passive:
-		return sentence(nothing + "this monitor is passive")
-	case o.Paused != "":
-		return sentence(nothing+"%s", o.Paused)
-	case o.Blocked != "":
-		return sentence(nothing+"%s", o.Blocked)
-	case v.Monitor.Role != election.Primary:
-		return "Automatic failover is on here, and applies when this is the primary monitor."
-	}
-	return "Automatic failover is on."
 }

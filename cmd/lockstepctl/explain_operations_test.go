@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -14,25 +13,16 @@ func TestExplainOperations(t *testing.T) {
 		change func(v *monitor.View)
 		says   []string
 	}{
-		"primary": {func(v *monitor.View) {}, []string{"If s1 failed now, s2 would be promoted: it has the most.", "Automatic failover is on."}},
-		"off": {func(v *monitor.View) { v.Operations.AutoFailover, v.Operations.Paused = false, "paused" },
-			[]string{"If s1 failed now, s2 would be promoted: it has the most.", "This monitor does not fail over automatically: auto_failover is off."}},
-		"paused": {func(v *monitor.View) {
-			v.Operations.Paused, v.Operations.Blocked = "automatic operations are paused: resume them", "blocked"
-		}, []string{"If s1 failed now, s2 would be promoted: it has the most.", "This monitor does not fail over automatically: automatic operations are paused: resume them."}},
-		"passive": {func(v *monitor.View) { v.Monitor.Passive, v.Monitor.Role = true, election.Secondary },
-			[]string{"If s1 failed now, s2 would be promoted: it has the most.", "This monitor does not fail over automatically: this monitor is passive."}},
-		"secondary": {func(v *monitor.View) { v.Monitor.Role = election.Secondary },
-			[]string{"If s1 failed now, s2 would be promoted: it has the most.", "Automatic failover is on here, and applies when this is the primary monitor."}},
+		"primary": {func(v *monitor.View) {}, []string{"Server s2 is the failover candidate: it has the most."}},
 		"none": {func(v *monitor.View) { v.Operations.Next, v.Operations.Why = "", "no server can replace s1" },
-			[]string{"If s1 failed now, failover would not be possible: no server can replace s1.", "Automatic failover is on."}},
+			[]string{"If s1 failed now, failover would not be possible: no server can replace s1."}},
 		"failed": {func(v *monitor.View) {
 			v.Primary, v.Operations.Failed, v.Operations.Pending = nil, true, "the last attempt failed; the next is in 2s"
 			v.Operations.Next, v.Operations.Why = "", "no server can replace s1"
 			v.Operations.Rejected = map[string]string{"s9": "gone", "s3": "it is in maintenance", "s2": "it is\ndelayed"}
 		}, []string{"The primary has failed, and is not replaced yet: the last attempt failed; the next is in 2s.", "Failover is not possible: no server can replace s1.",
 			"Server s2 cannot be promoted: it is delayed.", "Server s3 cannot be promoted: it is in maintenance.",
-			"Server s9 cannot be promoted: gone.", "Automatic failover is on."}},
+			"Server s9 cannot be promoted: gone."}},
 		"rebuilding": {func(v *monitor.View) {
 			v.Operations.Joining = []string{"s2", "s3"}
 			v.Operations.Rebuilding = []monitor.RebuildView{
@@ -43,8 +33,8 @@ func TestExplainOperations(t *testing.T) {
 		}, []string{"Server s3 is being rebuilt from s2 for 1m1s (op-1), at the step copy the data; copy, 42 %: a?line.",
 			"The rebuild of s4 from s1 is unfinished (replacing), and this monitor is not running it: the server is not used.",
 			"Server s5 is being rebuilt from s1 for 0s (op-2); prepare.", "Server s2 is rejoining the primary.",
-			"If s1 failed now, s2 would be promoted: it has the most.", "Automatic failover is on."}},
-		"expired":        {func(v *monitor.View) { v.Primary = nil }, []string{"If the primary failed now, s2 would be promoted: it has the most.", "Automatic failover is on."}},
+			"Server s2 is the failover candidate: it has the most."}},
+		"expired":        {func(v *monitor.View) { v.Primary = nil }, []string{"Server s2 is the failover candidate: it has the most."}},
 		"not looked yet": {func(v *monitor.View) { v.Operations = monitor.OperationsView{} }, []string{}},
 	} {
 		t.Run(name, func(t *testing.T) {

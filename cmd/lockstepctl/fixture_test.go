@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -44,14 +45,19 @@ func shop(t *testing.T) monitor.View {
 	broken := replica("10.1.0.1:3306")
 	broken[0].SQL, broken[0].SecondsBehind = "No", nil
 	broken[0].SQLError = "Duplicate entry '7' for key 'PRIMARY'\non table t"
+	ready := readiness.Blocked()
+	ready.Successor, ready.CrashOutageMS, ready.HangOutageMS = "s2", 700, 4400
+	ready.Loss, ready.LossDetail = readiness.LossUnreplicated, "commits that no replica has received"
 	return monitor.View{
-		Cluster: "shop", Primary: &monitor.Endpoint{Name: "s1", Address: "10.1.0.1:3306"},
+		Readiness: ready,
+		Cluster:   "shop", Primary: &monitor.Endpoint{Name: "s1", Address: "10.1.0.1:3306"},
 		Reason: "s1 is the only writable server with replicas", ValidForMS: 6200,
 		Monitor: monitor.MonitorView{
 			Name: "m1", Version: "1.0.0", Primary: true, Role: election.Primary, Reason: "has the majority", PrimaryLockHeld: true,
 			Majority:    election.Tally{Mode: election.MajorityOfAll, Held: 3, Needed: 3, Free: 0, Others: 1, Running: 4, Total: 5},
 			LeaseLeftMS: 6150, Timing: timingView(timing),
 		},
+		Monitors: []monitor.PeerView{{Name: "m1", Version: "1.0.0", Self: true, Primary: true}},
 		Servers: []monitor.ServerView{
 			{Name: "s1", Address: "10.1.0.1:3306", State: []string{"Primary", "Running"}, Evidence: "answered",
 				LockHeld: new(true), LockOwner: self, PrimaryLockHeld: new(true), PrimaryLockOwner: self,
@@ -97,6 +103,7 @@ func depot(t *testing.T) monitor.View {
 	v.Operations = monitor.OperationsView{Joining: []string{}, AutoFailover: true, Why: "no server is the primary", Rejected: map[string]string{},
 		Blocked: "there was a failover from s1 to s2 5m0s ago; automatic failover is blocked for another 55m0s: " +
 			"acknowledge it with lockstepctl ack"}
+	v.Readiness = readiness.Blocked(readiness.Blocker{Code: readiness.CodeNotChecked, Text: v.Reason, Remedy: "wait a moment"})
 	return v
 }
 
@@ -109,6 +116,7 @@ func lone(t *testing.T) monitor.View {
 	v.Monitor.Timing.Failcount = 2
 	v.Servers = v.Servers[:1]
 	v.Operations = monitor.OperationsView{Joining: []string{}, Why: "no server can replace s1", Rejected: map[string]string{}}
+	v.Readiness = readiness.Blocked(readiness.Blocker{Code: "no_candidate", Text: v.Operations.Why, Remedy: "add a replica"})
 	return v
 }
 
@@ -127,6 +135,7 @@ func mill(t *testing.T) monitor.View {
 		Next:    "s2", Why: "s2 is the most advanced of 1 servers that can be promoted",
 		Rejected: map[string]string{"s3": "it may not be promoted (promotion = \"must_not\")"},
 	}
+	v.Readiness = readiness.Blocked(readiness.Blocker{Code: readiness.CodeOutage, Text: "no server accepts writes", Remedy: "wait"})
 	return v
 }
 
@@ -149,9 +158,22 @@ func records() []operation.Record {
 	}
 }
 
+// concluded adds the health, the diagnoses and the outage, which a monitor derives from the rest of a view.
+func concluded(v monitor.View) monitor.View {
+	v.Health = monitor.HealthOf(v)
+	if v.Diagnoses = monitor.DiagnosesOf(v); v.Health == monitor.HealthCritical {
+		v.Outage = &monitor.OutageView{Text: v.Diagnoses[0].String()}
+	}
+	return v
+}
+
 // daemon serves views as lockstepd does.
-func daemon(t *testing.T, views ...monitor.View) string {
+func daemon(t *testing.T, fixtures ...monitor.View) string {
 	t.Helper()
+	views := []monitor.View{}
+	for _, v := range fixtures {
+		views = append(views, concluded(v))
+	}
 	send := func(w http.ResponseWriter, status int, body any) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
@@ -159,7 +181,7 @@ func daemon(t *testing.T, views ...monitor.View) string {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/clusters", func(w http.ResponseWriter, _ *http.Request) {
-		send(w, http.StatusOK, map[string]any{"clusters": append([]monitor.View{}, views...)})
+		send(w, http.StatusOK, map[string]any{"clusters": views})
 	})
 	mux.HandleFunc("GET /v1/clusters/{name}", func(w http.ResponseWriter, r *http.Request) {
 		for _, v := range views {

@@ -36,6 +36,8 @@ func TestOutputs(t *testing.T) {
 		"timing":             "timing shop",
 		"timing_given":       "timing --interval 1s --timeout 500ms --failcount 9",
 		"explain":            "explain shop",
+		"verbose":            "explain shop --verbose",
+		"verbose_mill":       "explain mill --verbose",
 		"explain_depot":      "explain depot",
 		"explain_lone":       "explain lone",
 		"explain_mill":       "explain mill",
@@ -51,7 +53,9 @@ func TestOutputs(t *testing.T) {
 				require.Empty(t, r.stderr)
 				require.Equal(t, exitOK, r.code)
 				require.NotContains(t, r.stdout, "\x1b")
-				golden(t, name+"."+strings.Replace(format, "table", "txt", 1), r.stdout)
+				if format == "table" || !strings.Contains(args, "--verbose") { // the flag changes only the text
+					golden(t, name+"."+strings.Replace(format, "table", "txt", 1), r.stdout)
+				}
 			}
 		})
 	}
@@ -88,6 +92,12 @@ func TestViewRoundTrip(t *testing.T) {
 	for _, v := range []monitor.View{shop(t), depot(t), lone(t), mill(t)} {
 		c, err := apiclient.New(daemon(t, v), apiclient.Access{})
 		require.NoError(t, err)
+		v = concluded(v)
+		for i, d := range v.Diagnoses { // the other fields are not sent
+			v.Diagnoses[i] = monitor.Diagnosis{
+				Code: d.Code, Server: d.Server, Happened: d.Happened, Means: d.Means, Action: d.Action, Command: d.Command,
+			}
+		}
 		one, err := c.Cluster(context.Background(), v.Cluster)
 		require.NoError(t, err)
 		require.Equal(t, v, one)

@@ -61,20 +61,19 @@ func TestMaxctrlMistakesSendNothing(t *testing.T) {
 }
 
 func TestMaxctrlListings(t *testing.T) {
-	v, old := shop(t), depot(t)
+	v := shop(t)
 	v.Monitors = []monitor.PeerView{
 		{Name: "site\ta", Version: "1.1", Self: true, Announced: true, AutoFailover: true},
 		{Kind: "maxscale", Host: "10.0.0.9", Primary: true},
 	}
-	old.Monitors = nil
-	url := daemon(t, v, old)
+	url := daemon(t, v, depot(t))
 	out := func(args string) string {
 		r := ctl(t, append(strings.Fields(args), "--server", url)...)
 		require.Equal(t, exitOK, r.code, r.stderr)
 		return r.stdout
 	}
 	require.Equal(t, "shop\tsite a\tsecondary\tyes\t-\t1.1\nshop\t(maxscale)\tprimary\tunknown\t10.0.0.9\t-\n", out("list monitors shop --tsv"))
-	require.Contains(t, out("--tsv list monitors"), "depot\t"+old.Monitor.Name+"\t")
+	require.Contains(t, out("--tsv list monitors"), "depot\tm1\t")
 	require.Equal(t, out("show monitor shop")+"\n"+out("show monitor depot"), out("show monitors"))
 	for _, s := range v.Servers {
 		require.Contains(t, out("show servers"), out("show server --cluster shop "+s.Name))

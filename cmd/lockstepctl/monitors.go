@@ -28,7 +28,7 @@ func listMonitorsCommand(a *app) *cobra.Command {
 			views, err := a.views(ctx)
 			lines := []monitorLine{}
 			for _, v := range views {
-				for _, m := range monitorsOf(v) {
+				for _, m := range v.Monitors {
 					if !a.direct || !m.Self { // with --direct, that is this command
 						lines = append(lines, monitorLine{v.Cluster, m})
 					}
@@ -37,15 +37,6 @@ func listMonitorsCommand(a *app) *cobra.Command {
 			return answer{data: lines, text: func(p *page) { listMonitors(p, lines) }}, err
 		}),
 	}
-}
-
-// monitorsOf also serves an older daemon, which knows only of itself.
-func monitorsOf(v monitor.View) []monitor.PeerView {
-	if len(v.Monitors) > 0 {
-		return v.Monitors
-	}
-	m := v.Monitor
-	return []monitor.PeerView{{Name: m.Name, Version: m.Version, Self: true, Primary: m.Primary, Passive: m.Passive}}
 }
 
 func listMonitors(p *page, lines []monitorLine) {

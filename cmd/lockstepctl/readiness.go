@@ -138,19 +138,6 @@ func unhealthyBlockers(v monitor.View) (out []string) {
 	return out
 }
 
-// olderDaemonBlockers stands in for the verdict of a daemon that has none.
-func olderDaemonBlockers(v monitor.View) []string {
-	o := v.Operations
-	if v.Readiness.State != "" || !o.AutoFailover {
-		return nil
-	}
-	out := slices.DeleteFunc([]string{o.Paused, o.Blocked}, func(text string) bool { return text == "" })
-	if v.Primary != nil && o.Next == "" {
-		out = append(out, strings.TrimSuffix(explainNext(v), "."))
-	}
-	return out
-}
-
 // failoverSummary ends a status line that is OK.
 func failoverSummary(r readiness.Verdict) string {
 	switch {

@@ -35,7 +35,7 @@ func TestCommandsUseTheVerdict(t *testing.T) {
 		v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}, Operations: monitor.OperationsView{AutoFailover: x.auto}}
 		v.Readiness = readiness.Blocked(readiness.Blocker{Code: x.code, Text: "the cause", Remedy: "the remedy"}).Without("")
 		var out strings.Builder
-		require.Equal(t, x.status, statusOf(v).health, x)
+		require.Equal(t, x.status, statusOf(concluded(v)).health, x)
 		checked := checkAnswer{Clusters: []monitor.View{v}}.answer()
 		checked.text(&page{out: &out})
 		require.Equal(t, x.faults, strings.Count(out.String(), labelFault), x)
@@ -53,7 +53,7 @@ func TestPowerRisksAreShownAndDoNotWarn(t *testing.T) {
 	v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}, Operations: monitor.OperationsView{AutoFailover: true}}
 	v.Readiness = readiness.Blocked()
 	v.Readiness.PowerRisks = []readiness.Blocker{{Server: "s1"}, {Server: "s3"}}
-	status := statusOf(v)
+	status := statusOf(concluded(v))
 	require.Equal(t, wellHealth, status.health)
 	require.Contains(t, status.Text, "a power failure can lose commits on s1, s3")
 }
@@ -62,12 +62,9 @@ func TestStatusShowsTheDaemonsHealth(t *testing.T) {
 	t.Parallel()
 	v := monitor.View{Primary: &monitor.Endpoint{Name: "s1"}}
 	for level, want := range map[monitor.Health]health{
-		"": wellHealth, monitor.HealthOK: wellHealth, monitor.HealthWarning: warnHealth, monitor.HealthCritical: criticalHealth,
+		"": warnHealth, monitor.HealthOK: wellHealth, monitor.HealthWarning: warnHealth, monitor.HealthCritical: criticalHealth,
 	} {
 		v.Health = level
 		require.Equal(t, want, statusOf(v).health, level)
 	}
-	v.Health, v.Servers = "", []monitor.ServerView{{Name: "s2", Evidence: "answered", State: []string{"Running"}}}
-	require.Equal(t, warnHealth, statusOf(v).health, "an older daemon")
-	require.Contains(t, statusOf(v).Text, "s2 does not replicate")
 }

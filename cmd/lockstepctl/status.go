@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -96,7 +95,7 @@ func statusOf(v monitor.View) statusLine {
 		return standbyStatus(v)
 	}
 	l := statusLine{Cluster: v.Cluster, Primary: v.Primary, Faults: len(v.Faults)}
-	level := cmp.Or(v.Health, monitor.HealthOf(v))
+	level := v.Health
 	up := serversRunning(v.Servers) + stateSummary(v, level)
 	slowed := throttlingSummary(v.Backlog)
 	switch {
@@ -158,11 +157,11 @@ const seeExplain = "See lockstepctl explain"
 func firstDiagnosis(v monitor.View) string {
 	all := foldDiagnoses(v)
 	if len(all) == 0 {
-		return cmp.Or(append(olderDaemonBlockers(v), seeExplain)...)
+		return seeExplain
 	}
 	first := all[0].First
 	d := monitor.Diagnosis{Happened: first.Happened, Means: first.Means, Action: first.Action, Command: first.Command}
-	if cmp.Or(v.Health, monitor.HealthOf(v)) != monitor.HealthCritical {
+	if v.Health != monitor.HealthCritical {
 		d.Means = "" // the line has stated the consequence. In an outage, Means also says why no failover starts
 	}
 	more := -1

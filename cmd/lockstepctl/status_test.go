@@ -35,25 +35,27 @@ func TestStatus(t *testing.T) {
 	exceeded := escaping
 	exceeded.Backlog.CatchUpMS = 9000
 	paused.Operations.Paused = "a person has paused it"
+	paused.Readiness = readiness.Blocked(readiness.Blocker{Code: readiness.CodePaused, Text: "automatic operations are paused"})
+	const ok = "OK shop: the primary is s1, 1 of 1 servers run; ready to fail over to s2 in about 700ms"
 	full.Faults = []monitor.FaultView{{Code: "disk_full", Server: "s1", Text: "its disk is full", Remedy: "free space"}}
 	for name, c := range map[string]struct {
 		views []monitor.View
 		code  int
 		says  string
 	}{
-		"well": {[]monitor.View{well(t)}, 0, "OK shop: the primary is s1, 1 of 1 servers run\n"},
+		"well": {[]monitor.View{well(t)}, 0, ok + "\n"},
 		"slowed": {[]monitor.View{slowed}, 0,
-			"OK shop: the primary is s1, 1 of 1 servers run; writes are slowed to 612 per second: the replicas need 2.4s"},
+			ok + "; writes are slowed to 612 per second: the replicas need 2.4s"},
 		"not slowed enough": {[]monitor.View{escaping}, 0,
-			"OK shop: the primary is s1, 1 of 1 servers run; writes should be slowed to 612 per second, but are at 2000: " +
+			ok + "; writes should be slowed to 612 per second, but are at 2000: " +
 				"the replicas need 2.4s to catch up (max_catch_up is 3s)\n"},
 		"bound exceeded": {[]monitor.View{exceeded}, 0,
-			"OK shop: the primary is s1, 1 of 1 servers run; writes should be slowed to 612 per second, but are at 2000: " +
+			ok + "; writes should be slowed to 612 per second, but are at 2000: " +
 				"the replicas need 9s to catch up (max_catch_up is 3s). The bound is exceeded, "},
 		"faults": {[]monitor.View{shop(t)}, 1,
-			"WARNING shop: the primary is s1, 4 of 5 servers run, writes continue. s3 is 43s behind the primary. "},
+			"WARNING shop: the primary is s1, 4 of 5 servers run, writes continue, a failover would work. s3 is 43s behind the primary. "},
 		"paused": {[]monitor.View{paused}, 1,
-			"WARNING shop: the primary is s1, 1 of 1 servers run, writes continue. Automatic operations are paused. "},
+			"WARNING shop: the primary is s1, 1 of 1 servers run, writes continue, not ready for a failover. Automatic operations are paused. "},
 		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1, 1 of 1 servers run. Its disk is full. Writes are blocked. Free space\n"},
 		"no primary": {[]monitor.View{broken}, 2, "CRITICAL shop: no primary, 4 of 5 servers run. "},
 		"none":       {nil, 3, "UNKNOWN: lockstepd monitors no cluster\n"},

@@ -101,20 +101,10 @@ func (s *stoppingServer) checkAccess(ctx context.Context) error {
 	return err
 }
 
-// send gives an ordinary switchover to a daemon that is too old to take the server, if its view has that server as the primary.
 func (s *stoppingServer) send(ctx context.Context) (monitor.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.a.timeout)
 	defer cancel()
-	command := s.command
-	reply, err := s.c.Command(ctx, s.cluster, command)
-	if p, answered := errors.AsType[*apiclient.Problem](err); !answered || p.Code != "invalid" {
-		return reply, err
-	}
-	if v, unseen := s.c.Cluster(ctx, s.cluster); unseen != nil || v.Primary == nil || v.Primary.Name != command.From {
-		return reply, err
-	}
-	command.From = ""
-	return s.c.Command(ctx, s.cluster, command)
+	return s.c.Command(ctx, s.cluster, s.command)
 }
 
 // clusterWith returns the cluster of --cluster, or else the only one that has a server. A stop hook names only its server.

@@ -66,20 +66,6 @@ func TestSwitchoverFromPrintsOneDocument(t *testing.T) {
 	require.Equal(t, operation.Done, record.Outcome)
 }
 
-func TestSwitchoverFromWithAnOlderDaemon(t *testing.T) {
-	s := newStub(t, 0, nil, moved(3, operation.Done))
-	s.reply = func(c monitor.Command) (int, any) {
-		if c.From != "" {
-			return http.StatusBadRequest, api.Problem{Error: "invalid command: switchover takes no server to copy from", Code: "invalid"}
-		}
-		return http.StatusAccepted, started()
-	}
-	primary := shop(t).Primary.Name
-	r := s.ctl(t, "switchover --from "+primary)
-	require.Equal(t, exitOK, r.code, r.stderr)
-	require.Equal(t, []monitor.Command{{Action: monitor.ActSwitchover, From: primary}, {Action: monitor.ActSwitchover}}, s.sent())
-}
-
 func TestSwitchoverFromEndsABackup(t *testing.T) {
 	suite.Extended(t)
 	for name, tc := range map[string]struct {

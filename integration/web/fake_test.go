@@ -45,7 +45,9 @@ func (f *fake) current() (v monitor.View, changes int) {
 	defer f.mu.Unlock()
 	v = f.view
 	v.Health = monitor.HealthOf(v)
-	v.Diagnoses, v.Outage = monitor.DiagnosesOf(v), monitor.OutageOf(v)
+	if v.Diagnoses = monitor.DiagnosesOf(v); v.Health == monitor.HealthCritical {
+		v.Outage = &monitor.OutageView{Text: v.Diagnoses[0].String()}
+	}
 	return v, f.changes
 }
 

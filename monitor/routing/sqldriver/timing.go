@@ -17,9 +17,10 @@ import (
 var (
 	// initTiming is what lockstepctl init writes. Starting with it usually saves replacing the monitor.
 	initTiming = presence.Timing{Interval: time.Second, Timeout: 2 * time.Second, WaitTimeout: 5 * time.Second}
-	// olderTiming is for monitors that announce none. They usually have initTiming or the defaults, so it has the
-	// shorter lease of the former, and distrusts a stale lock for as long as the latter.
-	olderTiming = presence.Timing{
+	// fallbackTiming applies until a publisher has announced a timing. A MaxScale never does, and the announcement of a
+	// monitor that has just lost the server lock cannot be read. Monitors usually have initTiming or the defaults, so
+	// fallbackTiming has the shorter lease of the former, and distrusts a stale lock for as long as the latter.
+	fallbackTiming = presence.Timing{
 		Interval: initTiming.Interval, Timeout: initTiming.Timeout, WaitTimeout: monitor.DefaultInterval + 2*monitor.DefaultTimeout,
 	}
 )
@@ -28,7 +29,7 @@ var (
 func firstMonitor(c monitor.Config, options ...monitor.Option) (m *monitor.Monitor, unannounced presence.Timing, err error) {
 	if c.Interval == 0 && c.Timeout == 0 {
 		m, err = monitor.New(withTiming(c, initTiming), options...)
-		return m, olderTiming, err
+		return m, fallbackTiming, err
 	}
 	if m, err = monitor.New(c, options...); err != nil {
 		return nil, unannounced, err

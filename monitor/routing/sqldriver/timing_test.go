@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
-func TestTimingForOlderMonitors(t *testing.T) {
+func TestTimingWithoutAnAnnouncement(t *testing.T) {
 	s, err := parseDSN("app@tcp(a,b)/shop")
 	require.NoError(t, err)
 	_, unannounced, err := firstMonitor(s.monitor)
@@ -77,7 +77,7 @@ func spell(ms uint64) string {
 }
 
 func TestTimingIsThatOfThePublisher(t *testing.T) {
-	const older, unreachable = 0, 13
+	const silent, unreachable = 0, 13
 	var asked []uint64
 	l := timingLearner{ask: func(_ context.Context, _ string, connection uint64) (string, error) {
 		if asked = append(asked, connection); connection == unreachable {
@@ -105,8 +105,8 @@ func TestTimingIsThatOfThePublisher(t *testing.T) {
 	learns(0, "", published("a", 1000), published("b", 2000))
 	learns(time.Second, "a", published("a", 1000), published("b", 2000))
 	learns(2*time.Second, "b", published("a", 1000), published("b", 2000))
-	learns(2*time.Second, "b", published("b", older))
+	learns(2*time.Second, "b", published("b", silent))
 	learns(0, "b", published("b", unreachable))
 	learns(0, "b", published("b", unreachable))
-	require.Equal(t, []uint64{1000, 2000, older, unreachable, unreachable}, asked)
+	require.Equal(t, []uint64{1000, 2000, silent, unreachable, unreachable}, asked)
 }
