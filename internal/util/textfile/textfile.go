@@ -1,20 +1,21 @@
 // Package textfile reads small text files as editors and shells save them: in UTF-8 with or
-// without a byte order mark, or in UTF-16.
+// without a byte order mark, or in UTF-16 with a byte order mark.
 //
 // Errors about a file's content never quote it, because it may be a secret.
 package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Read returns the decoded text of a regular file of at most limit bytes. Pipes and devices
@@ -48,42 +49,35 @@ func read(path string, limit int) (string, error) {
 	return text, nil
 }
 
-var errNotText = errors.New("it is binary, UTF-32 or malformed UTF-16: save it as UTF-8")
-
 // Decode removes a byte order mark and converts UTF-16 to UTF-8. Other bytes pass unchanged,
 // so a password in a legacy encoding keeps working; see [CheckUTF8].
 func Decode(raw []byte, limit int) (string, error) {
 	if len(raw) > limit {
 		return "", fmt.Errorf("it has more than %d bytes", limit)
 	}
-	text := string(raw)
-	if order := utf16Order(raw); order != nil {
-		units := make([]uint16, len(raw)/2)
-		for i := range units {
-			units[i] = order.Uint16(raw[2*i:])
-		}
-		text = string(utf16.Decode(units))
-		if len(raw)%2 != 0 || strings.ContainsRune(text, utf8.RuneError) {
-			return "", errNotText
-		}
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	if err != nil {
+		return "", err
 	}
-	if strings.ContainsRune(text, 0) {
-		return "", errNotText
+	text := string(decoded)
+	if err := checkDecoded(text, raw); err != nil {
+		return "", err
 	}
-	if !strings.Contains(text, "\n") { // lines end in CR alone
-		text = strings.ReplaceAll(text, "\r", "\n")
-	}
-	return strings.TrimLeft(text, "\ufeff"), nil
+	return text, nil
 }
 
-// utf16Order recognises UTF-16 by its byte order mark, or by the zero bytes of two leading
-// ASCII characters. It returns nil for other encodings.
-func utf16Order(raw []byte) binary.ByteOrder {
+// checkDecoded refuses text that its reader would silently take for something else: a password or a key would differ by an
+// invisible character, and a comment would hide the lines after it.
+func checkDecoded(text string, raw []byte) error {
 	switch {
-	case bytes.HasPrefix(raw, []byte{0xff, 0xfe}), len(raw) >= 4 && raw[1] == 0 && raw[3] == 0:
-		return binary.LittleEndian
-	case bytes.HasPrefix(raw, []byte{0xfe, 0xff}), len(raw) >= 4 && raw[0] == 0 && raw[2] == 0:
-		return binary.BigEndian
+	case strings.ContainsRune(text, 0):
+		return errors.New("it has a NUL byte, so it is probably UTF-16 without a byte order mark, or UTF-32: save it as UTF-8")
+	case strings.Contains(text, "\ufffd") && !bytes.Contains(raw, []byte("\ufffd")): // the decoder has replaced something
+		return errors.New("it is truncated or malformed UTF-16: save it as UTF-8")
+	case strings.HasPrefix(text, "\ufeff"):
+		return errors.New("it begins with more than one byte order mark: save it as UTF-8 without a byte order mark")
+	case !strings.Contains(text, "\n") && strings.Contains(strings.TrimRight(text, "\r"), "\r"):
+		return errors.New("its lines end in CR alone: save it with Unix or Windows line endings")
 	}
 	return nil
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 )
 
+func inUTF16(order binary.AppendByteOrder, text string) (raw []byte) {
+	for _, unit := range utf16.Encode([]rune(text)) {
+		raw = order.AppendUint16(raw, unit)
+	}
+	return raw
+}
+
 // encodings returns a text in each form in which it may be saved.
 func encodings(text string) [][]byte {
-	var out [][]byte
-	for _, text := range []string{text, "\ufeff" + text} {
-		var little, big []byte
-		for _, unit := range utf16.Encode([]rune(text)) {
-			little, big = binary.LittleEndian.AppendUint16(little, unit), binary.BigEndian.AppendUint16(big, unit)
-		}
-		out = append(out, []byte(text), little, big)
-	}
-	return out
+	marked := "\ufeff" + text
+	return [][]byte{[]byte(text), []byte(marked), inUTF16(binary.LittleEndian, marked), inUTF16(binary.BigEndian, marked)}
 }
 
 func TestDecode(t *testing.T) {
@@ -32,13 +32,35 @@ func TestDecode(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, text, got)
 	}
-	for _, raw := range []string{"\xff\xfea\x00b", "\xff\xfe\x00\x00a\x00\x00\x00", "\xff\xfe\x00\xd8", "a\x00"} {
-		_, err := Decode([]byte(raw), 100)
-		require.ErrorContains(t, err, "UTF-16: save it as UTF-8")
+}
+
+func TestDecodeKeepsOtherBytes(t *testing.T) {
+	for name, text := range map[string]string{
+		"Latin-1": "p\xe4ss", "empty": "", "one byte": "p", "one line that ends in CR": "pw\r", "replacement character": "# \ufffd\n",
+	} {
+		got, err := Decode([]byte(text), len(text))
+		require.NoError(t, err, name)
+		require.Equal(t, text, got, name)
 	}
-	got, err := Decode([]byte("p\xe4ss"), 4)
-	require.NoError(t, err)
-	require.Equal(t, "p\xe4ss", got, "a Latin-1 password keeps its bytes")
+}
+
+func TestDecodeRefusesWhatWouldBeMisread(t *testing.T) {
+	const unmarked = "probably UTF-16 without a byte order mark, or UTF-32: save it as UTF-8"
+	for name, tc := range map[string]struct{ raw, want string }{
+		"UTF-16 LE without a mark": {string(inUTF16(binary.LittleEndian, "pw")), unmarked},
+		"UTF-16 BE without a mark": {string(inUTF16(binary.BigEndian, "pw")), unmarked},
+		"UTF-32 LE":                {"\xff\xfe\x00\x00p\x00\x00\x00", unmarked},
+		"UTF-32 BE":                {"\x00\x00\xfe\xff\x00\x00\x00p", unmarked},
+		"half a code unit":         {"\xff\xfep\x00w", "truncated or malformed UTF-16"},
+		"half a surrogate pair":    {"\xff\xfep\x00\x00\xd8", "truncated or malformed UTF-16"},
+		"two marks in UTF-8":       {"\ufeff\ufeffpw", "more than one byte order mark"},
+		"two marks in UTF-16":      {"\xff\xfe\xff\xfep\x00", "more than one byte order mark"},
+		"lines that end in CR":     {"DO 1;\r-- why\rDO 2;\r", "lines end in CR alone"},
+	} {
+		text, err := Decode([]byte(tc.raw), 100)
+		require.ErrorContains(t, err, tc.want, name)
+		require.Empty(t, text, name)
+	}
 }
 
 func TestPEMInAnyEncoding(t *testing.T) {
