@@ -5,22 +5,23 @@ import (
 	"io"
 	"os"
 	"regexp"
+
+	"github.com/coreos/go-systemd/v22/journal"
 )
 
-// withPriorities adds priorities to a log that goes to systemd's journal, and leaves any other log as it is.
-// A process inherits JOURNAL_STREAM even if its output is redirected, so the variable must name this very stream.
-func withPriorities(log io.Writer, journalStream string) io.Writer {
-	if file, ok := log.(*os.File); ok && journalStream != "" && streamID(file) == journalStream {
-		return journal{log}
+// logOutput returns standard error, and adds priorities if that stream goes to systemd's journal.
+func logOutput() io.Writer {
+	if toJournal, _ := journal.StderrIsJournalStream(); toJournal { // after an error, the log is still usable without priorities
+		return journalWriter{os.Stderr}
 	}
-	return log
+	return os.Stderr
 }
 
-// journal begins each line with a priority of sd-daemon(3), which the journal removes from the message.
-type journal struct{ out io.Writer }
+// journalWriter begins each line with a priority of sd-daemon(3), which the journal removes from the message.
+type journalWriter struct{ out io.Writer }
 
 // Write takes one whole entry.
-func (j journal) Write(entry []byte) (int, error) {
+func (j journalWriter) Write(entry []byte) (int, error) {
 	prefix := priority(entry)
 	var text []byte
 	for line := range bytes.Lines(entry) {

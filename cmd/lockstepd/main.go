@@ -17,7 +17,7 @@ var version = buildinfo.Unknown
 func main() {
 	version = buildinfo.Version(version)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
+	code := run(ctx, os.Args[1:], os.Stdout, logOutput())
 	stop()
 	os.Exit(code)
 }

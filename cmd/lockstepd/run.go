@@ -33,7 +33,7 @@ var errConfig = errors.New("configuration")
 var errUsage = errors.New("usage")
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	log := logsink.NewWriter(withPriorities(stderr, os.Getenv("JOURNAL_STREAM")))
+	log := logsink.NewWriter(stderr)
 	defer log.Flush()
 	root := newRoot(stdout, log)
 	root.SetArgs(args)
