@@ -1,4 +1,4 @@
-# The manual as a site: make site. If you move a page, add it to docs/redirects.txt.
+# The manual as a site: make site.
 site_name: Lockstep
 site_description: Automatic failover for MariaDB and MySQL
 site_dir: bin/site

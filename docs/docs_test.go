@@ -21,7 +21,7 @@ var (
 	code    = regexp.MustCompile("`[^`\n]*`")
 	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	image   = regexp.MustCompile(`<img src="([^"]+)"`)
-	mention = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
+	mention = regexp.MustCompile(`(?:\b|\\n)(docs/[\w/-]+\.md(?:#[\w-]+)?)`) // also after a \n in a string
 	heading = regexp.MustCompile(`(?m)^#{1,6} +(.+?) *$`)
 	entryID = regexp.MustCompile(`<a id="([^"]+)">`)
 	noSlug  = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
@@ -129,39 +129,12 @@ func TestMessagesLeadSomewhere(t *testing.T) {
 		if filepath.Dir(path) == filepath.Join("..", "docs") {
 			return
 		}
-		for _, target := range mention.FindAllString(text, -1) {
-			t.Run(path, func(t *testing.T) { requireTarget(t, "../README.md", target) })
+		for _, m := range mention.FindAllStringSubmatch(text, -1) {
+			t.Run(path, func(t *testing.T) { requireTarget(t, "../README.md", m[1]) })
 			found++
 		}
 	})
 	require.Greater(t, found, 100)
-}
-
-// redirects returns the new place of each page or section that has moved.
-func redirects(t *testing.T) map[string]string {
-	t.Helper()
-	moved := map[string]string{}
-	for line := range strings.Lines(read(t, "redirects.txt")) {
-		if !strings.HasPrefix(line, "#") {
-			fields := strings.Fields(line)
-			require.Len(t, fields, 2, line)
-			moved[fields[0]] = fields[1]
-		}
-	}
-	return moved
-}
-
-// In the manual that the packages install, every old path exists and links to its new place.
-func TestPackagedRedirects(t *testing.T) {
-	t.Parallel()
-	dir := packagedManual(t)
-	for old, target := range redirects(t) {
-		requireTarget(t, "README.md", target)
-		requireTarget(t, filepath.Join(dir, "README.md"), old)
-		page, _, _ := strings.Cut(old, "#")
-		relative := strings.Repeat("../", strings.Count(page, "/")) + target
-		require.Contains(t, read(t, filepath.Join(dir, page)), "]("+relative+")")
-	}
 }
 
 func TestIndexIsComplete(t *testing.T) {

@@ -14,7 +14,6 @@ find "$out" -name '*.go' -delete
 cp -R examples/config "$out/examples"
 # Give the changelog the links that it would have in docs/.
 sed 's|](\([^):#][^):]*)\)|](../\1|g' CHANGELOG.md >"$out/CHANGELOG.md"
-deploy/site/redirects.sh "$out"
 
 (cd "$out" && grep -rlF --include='*.md' '](../' .) | while read -r page; do
 	# top is the way from the page to the top of the manual, and leaving matches the start of a link that goes further.

@@ -1,6 +1,5 @@
-"""Hooks for mkdocs: publish the files outside docs/ that pages link to, write the redirects, and check the navigation and all anchors."""
+"""Hooks for mkdocs: publish the files outside docs/ that pages link to, and check the navigation and all anchors."""
 
-import json
 import logging
 import os
 import re
@@ -12,13 +11,6 @@ from mkdocs.structure.files import File
 log = logging.getLogger("mkdocs.lockstep")  # with --strict, a warning fails the build
 CHANGELOG = "CHANGELOG.md"  # the one file outside docs/ that is a page of the site
 UPWARD_LINK = re.compile(r"\]\((\.\./[^)#\s]+)(#[^)\s]*)?\)")
-MOVED_PAGE = '<!doctype html><head><title>Moved</title></head><a href="{}">This page has moved.</a>'
-# A section that is not listed keeps its anchor on the new page.
-REDIRECT = """<script>{
-const moved = %s;
-const target = moved[location.hash] || (moved[""] && moved[""].split("#")[0] + location.hash);
-if (target) location.replace(target);
-}</script>"""
 
 
 def outside(page, link, docs):
@@ -89,23 +81,7 @@ def on_page_markdown(markdown, page, config, files):
     return UPWARD_LINK.sub(to_copy, markdown)
 
 
-def write_redirects(config):
-    """Sends a browser from each old place in redirects.txt to the new one. A page that still exists redirects only its lost sections."""
-    moved = {}
-    for line in Path(config.docs_dir, "redirects.txt").read_text("utf-8").splitlines():
-        if not line.startswith("#"):
-            old, new = line.replace("README.md", "index.md").replace(".md", ".html").split()
-            page, mark, anchor = old.partition("#")
-            moved.setdefault(page, {})[mark + anchor] = "../" * page.count("/") + new
-    for page, targets in moved.items():
-        path = Path(config.site_dir, page)
-        path.parent.mkdir(exist_ok=True)
-        html = MOVED_PAGE.format(targets[""]) if "" in targets else path.read_text("utf-8")
-        path.write_text(html.replace("</head>", REDIRECT % json.dumps(targets) + "</head>", 1), "utf-8")
-
-
 def on_post_build(config):
-    write_redirects(config)
     pages = {path.resolve(): path.read_text("utf-8") for path in Path(config.site_dir).rglob("*.html")}
     for path, html in pages.items():
         for link, anchor in set(re.findall(r'href="([^":#]*)#([^"]+)"', html)):

@@ -8,7 +8,8 @@ import (
 // Markdown is the report as a page. dir is the directory that sets it apart from other reports, or "".
 func (r Report) Markdown(dir string) string {
 	var b strings.Builder
-	b.WriteString(strings.TrimSuffix("# Lab results: "+dir, ": ") + "\n\ndocs/lab.md describes the scenarios and how to read the figures.\n\n")
+	b.WriteString(strings.TrimSuffix("# Lab results: "+dir, ": ") + "\n\n")
+	b.WriteString("docs/contributing/lab.md describes the scenarios and how to read the figures.\n\n")
 	fmt.Fprintf(&b, "%s. %s %s, Lockstep %s, %s. Machine: %s.%s\n\n",
 		r.Date, r.Product(), r.Server, r.Lockstep, r.Go, r.Machine, r.concurrency())
 	b.WriteString("![Write outage by scenario](lab.svg)\n\n")
