@@ -5,7 +5,7 @@
 // The package is meant for use: [New] with a [Config] that starts from [RecommendedConfig], then [Monitor.Run], [Monitor.View],
 // [Monitor.WaitPrimary], [Monitor.Watch], [Monitor.Command] and [Monitor.WaitOperation]; see
 // docs/connect/go.md#using-lockstep-from-go. Pass [WithSlog] or [WithLogger], or the monitor logs nothing, not even a wrong
-// password. [Clock], [Fleet], [WithClock], [WithFleet] and [WithRand] exist for the simulation.
+// password.
 //
 // The configuration's [operation.Policy] says what the monitor may change, such as whether it fails over.
 // [github.com/lockstep-ha/lockstep/monitor/configfile.Load] reads the configuration from lockstepd's file.

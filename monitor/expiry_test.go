@@ -7,10 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/seam"
 )
 
 type manualClock struct {
-	Clock
+	seam.Clock
 	now time.Duration
 }
 

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
 )
 
@@ -40,7 +39,7 @@ func (f *Fleet) Resize(servers []Server, names locks.Names) {
 func (f *Fleet) prober(server string) *prober { return (*f.byName.Load())[server] }
 
 func (f *Fleet) start(s Server) *prober {
-	s.TLS = dialer.RecordHandshakes(f, s.Name, s.TLS)
+	s.TLS = f.handshakes.Record(s.Name, s.TLS)
 	p := newProber(f, s.changeable())
 	ctx, cancel := context.WithCancel(f.ctx)
 	p.address, p.cancel, p.gone = s.Address, cancel, ctx.Done()

@@ -1,4 +1,4 @@
-// Package ability names what a fleet given to monitor.WithFleet may be unable to do. The real servers can do all of it.
+// Package ability names what the simulation does not model, and what a monitor that only routes does without.
 package ability
 
 // Set is a set of abilities. Only abilities whose absence changes a decision are named.

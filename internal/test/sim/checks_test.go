@@ -31,7 +31,7 @@ func withSlowChecks(t *testing.T, timesOut func(m *instance, server, sql string)
 	t.Helper()
 	c := scripted(t, func(o *Options) { o.Flashback, o.WriteEvery = true, time.Hour })
 	c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
-		return []monitor.Option{monitor.WithFleet(slowChecks{m, timesOut})}
+		return []monitor.Option{withFleet(slowChecks{m, timesOut})}
 	}
 	c.replaceMonitors()
 	c.rest()
@@ -176,7 +176,7 @@ func TestAdditionMayWaitForTheSearchOfCrashedTables(t *testing.T) {
 	slow := true
 	c := scripted(t, func(o *Options) { o.Members, o.Flashback, o.WriteEvery = true, true, time.Hour })
 	c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
-		return []monitor.Option{monitor.WithFleet(slowSearch{&resizable{m, c.names()}, &slow})}
+		return []monitor.Option{withFleet(slowSearch{&resizable{m, c.names()}, &slow})}
 	}
 	c.replaceMonitors()
 	c.rest()

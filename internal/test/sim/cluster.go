@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/seam"
 	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -378,10 +379,11 @@ func (c *cluster) start(i int) {
 	cfg.Policy.FenceOnLostMajority = o.FenceMinority && o.Mode == election.MajorityOfAll
 	cfg.KeepManualReadOnly = o.KeepsReadOnly
 	cfg.Policy.RebuildTimeout = 2 * time.Minute
-	options := []monitor.Option{monitor.WithFleet(m), monitor.WithClock(m), monitor.WithRand(m.rng),
-		monitor.WithLogger(logsink.Direct(c.log))}
+	options := []monitor.Option{
+		seam.Option[monitor.Monitor](seam.StandIns{Fleet: m, Clock: m, Rand: m.rng}), monitor.WithLogger(logsink.Direct(c.log)),
+	}
 	if o.Members {
-		options = append(options, monitor.WithFleet(&resizable{m, c.names()}))
+		options = append(options, withFleet(&resizable{m, c.names()}))
 	}
 	if o.FenceOften > 0 {
 		options = append(options, monitor.WithFencer(m.fence))

@@ -45,7 +45,7 @@ func onDatabaseHosts(t *testing.T, monitors int, older string) *cluster {
 	require.NoError(t, err)
 	c := scripted(t, func(o *Options) { o.Monitors = monitors })
 	c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
-		return []monitor.Option{monitor.WithFleet(&placedFleet{m, hostname, m.name == older})}
+		return []monitor.Option{withFleet(&placedFleet{m, hostname, m.name == older})}
 	}
 	for _, m := range c.monitors {
 		c.kill(m, false)

@@ -33,7 +33,7 @@ func NewDrill(t testing.TB, servers int) *Drill {
 		Lag: 2 * time.Millisecond, NetTimeout: 4 * time.Second, WriteEvery: time.Second}
 	d := &Drill{t: t, c: newCluster(1, o.afterPrepare().installed(), true)}
 	d.c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
-		return []monitor.Option{monitor.WithFleet(drillFleet{m, d})}
+		return []monitor.Option{withFleet(drillFleet{m, d})}
 	}
 	t.Cleanup(d.c.end)
 	d.Pass(time.Minute)
@@ -129,7 +129,7 @@ type drillFleet struct {
 	d *Drill
 }
 
-// Observe implements monitor.Fleet.
+// Observe implements seam.Fleet.
 func (f drillFleet) Observe(ctx context.Context) ([]topology.Server, []locks.Row) {
 	servers, rows := f.instance.Observe(ctx)
 	for i := range servers {

@@ -171,7 +171,7 @@ func installedCluster(t *testing.T, flavor string) *cluster {
 	})
 	c.configure = func(m *instance, cfg *monitor.Config) []monitor.Option {
 		cfg.Policy.PromotionSQL = []string{promotionSQL}
-		return []monitor.Option{monitor.WithFleet(storesHistory{m})}
+		return []monitor.Option{withFleet(storesHistory{m})}
 	}
 	c.replaceMonitors()
 	c.rest()

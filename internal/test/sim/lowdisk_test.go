@@ -37,7 +37,7 @@ func TestLowDiskSwitchoverRepeatsWithoutACooldown(t *testing.T) {
 	low := ""
 	c := settledWith(t, 1, func(m *instance, cfg *monitor.Config) []monitor.Option {
 		cfg.Policy.MinFreeDisk, cfg.Policy.SwitchoverOnLowDisk = 10, true
-		return []monitor.Option{monitor.WithFleet(fillingDisk{m, &low})}
+		return []monitor.Option{withFleet(fillingDisk{m, &low})}
 	})
 	for n := 1; n <= 2; n++ {
 		low = c.check.published.name

@@ -23,7 +23,7 @@ func markedCluster(t *testing.T) *cluster {
 	t.Cleanup(c.end)
 	c.lists = map[uint64]string{}
 	c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
-		return []monitor.Option{monitor.WithFleet(&resizable{m, []string{"s1", "s2", "s3", "s4"}})}
+		return []monitor.Option{withFleet(&resizable{m, []string{"s1", "s2", "s3", "s4"}})}
 	}
 	c.rest()
 	old := c.servers[0]

@@ -30,7 +30,7 @@ func changingCluster(seed uint64) *cluster {
 	c.lists = map[uint64]string{}
 	c.configure = func(m *instance, cfg *monitor.Config) []monitor.Option {
 		cfg.Servers = cfg.Servers[:3]
-		return []monitor.Option{monitor.WithFleet(&resizable{m, []string{"s1", "s2", "s3"}})}
+		return []monitor.Option{withFleet(&resizable{m, []string{"s1", "s2", "s3"}})}
 	}
 	return c
 }

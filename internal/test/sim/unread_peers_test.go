@@ -45,7 +45,7 @@ func TestMonitorWithUnreadPeersServesButIsNotReady(t *testing.T) {
 	t.Parallel()
 	c, unread := scripted(t, func(*Options) {}), 50
 	c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
-		return []monitor.Option{monitor.WithFleet(&crowdedStart{instance: m, unread: &unread})}
+		return []monitor.Option{withFleet(&crowdedStart{instance: m, unread: &unread})}
 	}
 	c.replaceMonitors()
 	c.pass(30 * c.opt.Interval)

@@ -61,7 +61,7 @@ func TestLateHostFollowsTheAuthorities(t *testing.T) {
 	verify := func(host string, presented []*x509.Certificate) error {
 		cfg := shared.Clone()
 		SetServerName(cfg, host)
-		return RecordHandshakes(&recorder, "db1", cfg).VerifyConnection(tls.ConnectionState{PeerCertificates: presented})
+		return recorder.Record("db1", cfg).VerifyConnection(tls.ConnectionState{PeerCertificates: presented})
 	}
 	old := ReadCertificates(path)
 	testcert.Write(t, dir, 2)
@@ -69,5 +69,5 @@ func TestLateHostFollowsTheAuthorities(t *testing.T) {
 	require.NoError(t, verify("127.0.0.1", ReadCertificates(path)))
 	require.ErrorAs(t, verify("127.0.0.2", ReadCertificates(path)), &x509.HostnameError{})
 	require.ErrorAs(t, verify("127.0.0.1", old), &x509.UnknownAuthorityError{})
-	require.Equal(t, old, LastHandshake(&recorder, "db1").Server, "a refused certificate is recorded too")
+	require.Equal(t, old, recorder.Last("db1").Server, "a refused certificate is recorded too")
 }

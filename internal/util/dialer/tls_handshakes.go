@@ -18,16 +18,9 @@ type Handshake struct {
 }
 
 // Handshakes keeps the last one with each server, so that certificates are known without connections of their own.
-// A struct that embeds it under an unexported alias is a HandshakeRecorder, and gains no exported name.
 type Handshakes struct {
 	mu   sync.Mutex
 	last map[string]Handshake
-}
-
-// HandshakeRecorder is a pointer to a struct that embeds Handshakes, such as *backend.Fleet.
-type HandshakeRecorder interface {
-	update(server string, change func(*Handshake))
-	get(server string) Handshake
 }
 
 func (h *Handshakes) update(server string, change func(*Handshake)) {
@@ -41,35 +34,33 @@ func (h *Handshakes) update(server string, change func(*Handshake)) {
 	h.last[server] = last
 }
 
-func (h *Handshakes) get(server string) Handshake {
+// Last returns the last handshake with a server; the zero value for none.
+func (h *Handshakes) Last(server string) Handshake {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.last[server]
 }
 
-// LastHandshake returns the last handshake with a server; the zero value for none.
-func LastHandshake(r HandshakeRecorder, server string) Handshake { return r.get(server) }
-
-// ForgetHandshake drops the last handshake with a server, if it took place before an instant.
-func ForgetHandshake(r HandshakeRecorder, server string, before time.Time) {
-	r.update(server, func(h *Handshake) {
-		if h.At.Before(before) {
-			*h = Handshake{}
+// Forget drops the last handshake with a server, if it took place before an instant.
+func (h *Handshakes) Forget(server string, before time.Time) {
+	h.update(server, func(last *Handshake) {
+		if last.At.Before(before) {
+			*last = Handshake{}
 		}
 	})
 }
 
-// RecordHandshakes returns a configuration that works like cfg, which may be nil, and tells r of its handshakes.
-func RecordHandshakes(r HandshakeRecorder, server string, cfg *tls.Config) *tls.Config {
+// Record returns a configuration that works like cfg, which may be nil, and notes its handshakes.
+func (h *Handshakes) Record(server string, cfg *tls.Config) *tls.Config {
 	if cfg == nil {
 		return nil
 	}
 	out := cfg.Clone()
 	out.VerifyConnection = func(s tls.ConnectionState) error {
-		r.update(server, func(h *Handshake) {
-			h.At, h.Config, h.Server = time.Now(), cfg, s.PeerCertificates
+		h.update(server, func(last *Handshake) {
+			last.At, last.Config, last.Server = time.Now(), cfg, s.PeerCertificates
 			if cfg.GetClientCertificate == nil && len(cfg.Certificates) == 1 {
-				h.Client = &cfg.Certificates[0]
+				last.Client = &cfg.Certificates[0]
 			}
 		})
 		if cfg.VerifyConnection == nil {
@@ -80,7 +71,7 @@ func RecordHandshakes(r HandshakeRecorder, server string, cfg *tls.Config) *tls.
 	if cfg.GetClientCertificate != nil {
 		out.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			pair, err := cfg.GetClientCertificate(request)
-			r.update(server, func(h *Handshake) { h.At, h.Client = time.Now(), pair })
+			h.update(server, func(last *Handshake) { last.At, last.Client = time.Now(), pair })
 			return pair, err
 		}
 	}

@@ -36,7 +36,7 @@ func (c *certificates) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 	for i := range in.Servers {
 		s := &in.Servers[i]
-		switch h := dialer.LastHandshake(in.Fleet.Handshakes, s.Name); {
+		switch h := in.Fleet.Handshakes.Last(s.Name); {
 		case len(h.Server) == 0:
 			delete(c.seen, s.Name)
 		case !h.At.Equal(c.seen[s.Name].at) && c.readings.isDue(s, in.Now):
@@ -58,7 +58,7 @@ func (c *certificates) refresh(ctx context.Context, in Input, server string) {
 		began := time.Now()
 		_, err := in.Fleet.Look(ctx, server, "DO 0") // such a statement gets a new connection
 		if err == nil && !asReplica {
-			dialer.ForgetHandshake(in.Fleet.Handshakes, server, began) // TLS has been turned off
+			in.Fleet.Handshakes.Forget(server, began) // TLS has been turned off
 		}
 		return struct{}{}, err
 	})

@@ -10,9 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/test/stubfleet"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -104,9 +106,11 @@ func TestARaisedSettingIsNotComparedWithOldValues(t *testing.T) {
 
 // eventsServer answers idleEvent.
 type eventsServer struct {
-	executor.Core
+	stubfleet.Fleet
 	idle, asked int
 }
+
+func (*eventsServer) Lacks() ability.Set { return ^ability.Side }
 
 func (s *eventsServer) Look(context.Context, string, string) ([]sqlrows.Table, error) {
 	s.asked++

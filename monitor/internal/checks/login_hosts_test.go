@@ -13,8 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/test/stubfleet"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -22,7 +24,7 @@ import (
 
 // hostsRig is s1 to s3 at 10.0.0.1 to 10.0.0.3. The replicas use the account "old", and "repl" is configured.
 type hostsRig struct {
-	executor.Core
+	stubfleet.Fleet
 	checks *Checks
 	in     Input
 	// hosts are those of "repl", and hostsOnS3 replaces them there. dumps are the hosts in the process list of s1.
@@ -34,6 +36,8 @@ type hostsRig struct {
 	err                      error
 	processLists             atomic.Int32
 }
+
+func (*hostsRig) Lacks() ability.Set { return ^ability.Side }
 
 func newHostsRig(hosts, dumps string) *hostsRig {
 	e := snapshottest.Env()

@@ -43,7 +43,7 @@ func (t *trust) poll(ctx context.Context, e *env.Env, in Input) {
 		return
 	}
 	for s := range t.readings.due(in.Servers, in.Now) {
-		h, replicas := dialer.LastHandshake(in.Fleet.Handshakes, s.Name), localVerifiers(&s, in, e.Policy.ReplicationTLSOptions)
+		h, replicas := in.Fleet.Handshakes.Last(s.Name), localVerifiers(&s, in, e.Policy.ReplicationTLSOptions)
 		t.readings.start(ctx, s.Name, in.Now+trustInterval, func() (m mismatch, _ error) {
 			if slices.ContainsFunc(replicas, func(v verifier) bool { return v.refuses(h.Server) }) {
 				m.handshakeAt = h.At

@@ -15,7 +15,7 @@ import (
 // MinGap is the shortest time between two ticks. It keeps a flood of wake-ups from making the loop spin.
 const MinGap = 5 * time.Millisecond
 
-// Clock is the part of monitor.Clock that the engine's packages use.
+// Clock is the part of seam.Clock that the engine's packages use.
 type Clock interface {
 	Now() time.Duration
 	Wall() time.Time

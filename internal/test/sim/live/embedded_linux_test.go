@@ -68,7 +68,7 @@ func newVirtualClock() virtualClock {
 
 // lead starts a monitor and waits until it is the primary monitor.
 func (c *tunnel) lead(options ...monitor.Option) running {
-	c.run(c.cfg, append(options, monitor.WithClock(newVirtualClock()), monitor.WithDialer(c.dial))...)
+	c.run(c.cfg, append(options, withVirtualClock(), monitor.WithDialer(c.dial))...)
 	m := c.monitors[len(c.monitors)-1]
 	p, err := m.WaitPrimary(c.t.Context())
 	require.NoError(c.t, err)
@@ -146,7 +146,7 @@ func TestWaitOperation(t *testing.T) {
 
 func TestWatchEndsWithRunAndWithoutAPrimary(t *testing.T) {
 	inTunnel(t, func(t *testing.T, c *tunnel) {
-		m, err := monitor.New(c.cfg, monitor.WithClock(newVirtualClock()), monitor.WithDialer(c.dial))
+		m, err := monitor.New(c.cfg, withVirtualClock(), monitor.WithDialer(c.dial))
 		require.NoError(t, err)
 		ctx, stop := context.WithCancel(t.Context())
 		var last [3]monitor.View
@@ -186,7 +186,7 @@ func TestWaitPrimarySaysThatThePasswordIsWrong(t *testing.T) {
 		}
 		var log strings.Builder
 		c.cfg.Password = "not-the-password"
-		c.run(c.cfg, monitor.WithClock(newVirtualClock()), monitor.WithDialer(deny),
+		c.run(c.cfg, withVirtualClock(), monitor.WithDialer(deny),
 			monitor.WithSlog(slog.New(slog.NewTextHandler(&log, nil))))
 		m := c.monitors[0]
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/seam"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/internal/test/memnet"
 	"github.com/lockstep-ha/lockstep/internal/test/sim"
@@ -69,7 +70,8 @@ func (s *sites) startIn(site int) {
 		s.trace.add(cfg.Name, "-- "+message)
 	}))
 	clock := virtualClock{booted: time.Now().Add(-time.Hour), wake: make(chan struct{}, 1)}
-	s.run(cfg, monitor.WithLogger(log), monitor.WithClock(clock), monitor.WithRand(rand.New(rand.NewPCG(1, uint64(site)))))
+	standIns := seam.StandIns{Clock: clock, Rand: rand.New(rand.NewPCG(1, uint64(site)))}
+	s.run(cfg, monitor.WithLogger(log), seam.Option[monitor.Monitor](standIns))
 	m := s.monitors[site-1]
 	m.Attach(func() monitor.Traffic {
 		if d := m.View().Drain; d != nil && d.Holds(d.Server) {
@@ -99,7 +101,11 @@ func (s *sites) dialer(caller string) func(ctx context.Context, network, address
 	}
 }
 
-// virtualClock is a monitor.Clock that uses only package time.
+func withVirtualClock() monitor.Option {
+	return seam.Option[monitor.Monitor](seam.StandIns{Clock: newVirtualClock()})
+}
+
+// virtualClock is a seam.Clock that uses only package time.
 type virtualClock struct {
 	booted time.Time
 	wake   chan struct{}
