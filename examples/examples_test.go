@@ -4,23 +4,24 @@ package examples
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/samples"
 )
 
 func TestReadmeShowsCodeThatCompiles(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
 	sources := []string{"../example_test.go", "driver/main.go"}
-	blocks := regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(string(readme), -1)
+	blocks := samples.Snippets(string(readme))
 	require.Len(t, blocks, len(sources))
 	for i, source := range sources {
 		program, err := os.ReadFile(source)
 		require.NoError(t, err)
-		require.Contains(t, strings.ReplaceAll(string(program), "\n\t", "\n"), blocks[i][1], source)
+		require.Contains(t, samples.Unindent(string(program)), blocks[i], source)
 	}
 }
 
@@ -31,11 +32,12 @@ func TestGuideShowsTheService(t *testing.T) {
 		"A complete service": "service/serve.go", "Test without servers": "service/serve_test.go", "Embed a monitor": "embed/main.go",
 		"Repeat a write safely": "sqlx/once.go",
 	} {
-		block := regexp.MustCompile("(?s)### " + heading + "\n.*?```go(\n.*?)```").FindStringSubmatch(string(guide))
-		require.NotNil(t, block, heading)
+		_, section, _ := strings.Cut(string(guide), "### "+heading+"\n")
+		blocks := samples.Snippets(section)
+		require.NotEmpty(t, blocks, heading)
 		program, err := os.ReadFile(source)
 		require.NoError(t, err)
-		require.Contains(t, strings.ReplaceAll(string(program), "\n\t", "\n"), block[1], source)
+		require.Contains(t, samples.Unindent(string(program)), blocks[0], source)
 	}
 }
 

@@ -2,18 +2,17 @@ package examples
 
 import (
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
 	"io/fs"
 	"os"
-	"path"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/samples"
 )
 
 // The compiler has checked these files inside the module. This test finds what only works there, and builds nothing.
@@ -51,16 +50,18 @@ func TestWhatCannotBeCopiedIsFound(t *testing.T) {
 func checkCopies(t *testing.T, module fs.FS) (checked, problems []string) {
 	t.Helper()
 	positions := token.NewFileSet()
-	for _, files := range parseCandidates(t, module, positions) {
+	packages, err := samples.Parse(module, positions)
+	require.NoError(t, err)
+	for _, files := range packages {
 		for _, file := range files {
 			name := positions.File(file.Pos()).Name()
 			isTest := strings.HasSuffix(name, "_test.go")
-			if isTest && !slices.ContainsFunc(file.Decls, isExample) {
+			if isTest && !samples.HasExample(file) {
 				continue
 			}
 			checked = append(checked, name)
 			for _, spec := range file.Imports {
-				if slices.Contains(strings.Split(strings.Trim(spec.Path.Value, `"`), "/"), "internal") {
+				if samples.IsInternal(samples.Path(spec)) {
 					problems = append(problems, name+" imports "+spec.Path.Value+": use a public package, such as monitor/monitortest")
 				}
 			}
@@ -74,34 +75,6 @@ func checkCopies(t *testing.T, module fs.FS) (checked, problems []string) {
 		}
 	}
 	return checked, problems
-}
-
-// parseCandidates parses the public packages' tests and the programs in examples, and groups the files by package.
-func parseCandidates(t *testing.T, module fs.FS, positions *token.FileSet) map[string][]*ast.File {
-	t.Helper()
-	packages := map[string][]*ast.File{}
-	require.NoError(t, fs.WalkDir(module, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch base := path.Base(name); {
-		case err != nil:
-			return err
-		case entry.IsDir() && name != "." && (base == "internal" || base == "testdata" || base[0] == '.'):
-			return fs.SkipDir
-		case strings.HasSuffix(name, "_test.go"), strings.HasPrefix(name, "examples/") && strings.HasSuffix(name, ".go"):
-			source, err := fs.ReadFile(module, name)
-			require.NoError(t, err)
-			file, err := parser.ParseFile(positions, name, source, parser.SkipObjectResolution)
-			require.NoError(t, err)
-			key := path.Dir(name) + " " + file.Name.Name
-			packages[key] = append(packages[key], file)
-		}
-		return nil
-	}))
-	return packages
-}
-
-func isExample(d ast.Decl) bool {
-	f, ok := d.(*ast.FuncDecl)
-	return ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Example")
 }
 
 // borrowed reports the names that a file takes from other files of its package.
