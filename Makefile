@@ -46,7 +46,7 @@ test: setup ## run the core tests, including real failovers; needs only MariaDB;
 
 # With -race, as in the gate's later stages, so that those find the packages compiled.
 .PHONY: test-checks
-test-checks: ## run the quick tests of the manual, the exported names and the simulation's scripts; needs no server
+test-checks: ## run the quick tests of the manual, the Go API and the simulation's scripts; needs no server
 	$(RUNNER) -race -list internal/test/suite/checks.txt
 
 .PHONY: test-selected

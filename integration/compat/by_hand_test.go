@@ -16,17 +16,17 @@ import (
 )
 
 // TestManualChangeRestartAndStrictMode lets each version continue from the rows "by hand", "restarting" and "strict mode off".
-func TestManualChangeRestartAndStrictMode(t *testing.T) { mixedSince(t, "0.8.0", inheritManualChange) }
+func TestManualChangeRestartAndStrictMode(t *testing.T) { storedSince(t, "0.8.0", inheritManualChange) }
 
 func inheritManualChange(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := install(t, order[0])
 		s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 		first := order[0].Start(t, config)
 		suite.Eventually(t, func(t testing.TB) bool {
 			return strings.Count(s1.MustQuery(t, selectRow, "by hand"), `"settled":true`) == 3
 		}, time.Minute, 50*time.Millisecond, "all servers have a baseline")
-		output(t, order[1].Ctl(), "switchover", "--from", "s2", "--yes", "--server", first.URL, "--timeout", "1m")
+		output(t, p.ctlFor(order[0]), "switchover", "--from", "s2", "--yes", "--server", first.URL, "--timeout", "1m")
 		awaitRow(t, "restarting s2", "{}", c.Servers...)
 		s3.MustExec(t, "STOP REPLICA", "RESET REPLICA ALL")
 		awaitRow(t, "by hand", `"change":"detached"`, c.Servers...)
@@ -44,7 +44,7 @@ func inheritManualChange(t *testing.T, p pair) {
 			awaitRow(t, "strict mode off", "{}", c.Servers...)
 		}
 		require.Contains(t, s1.MustQuery(t, selectRow, "by hand"), `"change":"detached"`)
-		output(t, order[0].Ctl(), "call", "rejoin", "s3", "--server", second.URL, "--timeout", "1m")
+		output(t, p.ctlFor(order[1]), "call", "rejoin", "s3", "--server", second.URL, "--timeout", "1m")
 		require.NoError(t, c.WaitSync(t.Context()))
 	})
 }

@@ -94,7 +94,7 @@ func follows(primary string) func(monitor.View) bool {
 }
 
 // TestRunningDaemon compares the routes, the hook input, and the JSON and exit codes of lockstepctl.
-func TestRunningDaemon(t *testing.T) { eachRelease(t, compareRunningDaemon) }
+func TestRunningDaemon(t *testing.T) { withLatest(t, compareRunningDaemon) }
 
 func compareRunningDaemon(t *testing.T, p pair) {
 	_, config := newCluster(t, p.released)
@@ -126,11 +126,8 @@ command = ["/bin/sh", "-c", 'cd "$0" && cat >1 && env >2 && mv 1 stdin && mv 2 e
 		}
 		require.Zero(t, ctl("wait healthy").Code)
 		for _, command := range []string{"list servers", "list clusters", "show monitor", "show server s2", "primary",
-			"status", "explain", "topology", "timing", "call switchover s2 --dry-run"} {
+			"status", "explain", "topology", "timing", "list monitors", "call switchover s2 --dry-run"} {
 			s.addJSON(t, command, ctl(command).Stdout)
-		}
-		if p.sharesHistory() {
-			s.addJSON(t, "list monitors", ctl("list monitors").Stdout)
 		}
 		for _, command := range []string{"list --nonsense", "show server s9", "call switchover s1 --yes"} {
 			require.NotZero(t, ctl(command).Code, command)
@@ -140,12 +137,20 @@ command = ["/bin/sh", "-c", 'cd "$0" && cat >1 && env >2 && mv 1 stdin && mv 2 e
 	requireKept(t, observe(p.released), observe(p.current), "GET /v1/clusters/{name} 200 $.servers[].replication[].gtid_io_pos string")
 }
 
+// hasState holds if s1 is preferred, and its maintenance, the pause and the block after a failover are all set or all cleared.
+func hasState(set bool) func(monitor.View) bool {
+	return func(v monitor.View) bool {
+		return v.Servers[0].Promotion == "prefer" && (v.Operations.Paused != "") == set && (v.Operations.Blocked != "") == set &&
+			slices.Contains(v.Servers[0].State, topology.LabelMaintenance) == set
+	}
+}
+
 // TestSharedCluster runs both versions side by side, as in a rolling upgrade or downgrade.
 // Each daemon gets its commands from the lockstepctl of the other version.
-func TestSharedCluster(t *testing.T) { mixedSince(t, "0.1.0", shareCluster) }
+func TestSharedCluster(t *testing.T) { withLatest(t, shareCluster) }
 
 func shareCluster(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := newCluster(t, p.released)
 		ctl := func(tree binaries.Tree, d *binaries.Daemon, args ...string) {
 			t.Helper()
@@ -155,10 +160,8 @@ func shareCluster(t *testing.T, p pair) {
 		await(t, first, "the first daemon leads", leads)
 		second := order[1].Start(t, with(config, `monitor_name = "second"`))
 		await(suite.Safety(t), second, "the second daemon follows", follows("s1"))
-		if p.sharesHistory() {
-			await(t, first, "it lists the second daemon", listsPeer("second", false))
-			await(t, second, "it lists the first daemon", listsPeer("first", true))
-		}
+		await(t, first, "it lists the second daemon", listsPeer("second", false))
+		await(t, second, "it lists the first daemon", listsPeer("first", true))
 		w := testdb.StartWriter(t.Context(), func() (string, bool) {
 			if v, err := view(t, second); err == nil && v.Primary != nil {
 				return v.Primary.Address, true
@@ -179,22 +182,16 @@ func shareCluster(t *testing.T, p pair) {
 		ctl(order[1], first, "promotion", "set", "s1", "prefer")
 		ctl(order[1], first, "maintenance", "set", "s1")
 		ctl(order[1], first, "call", "pause")
-		state := func(set bool) func(monitor.View) bool {
-			return func(v monitor.View) bool {
-				return v.Servers[0].Promotion == "prefer" && (v.Operations.Paused != "") == set && (v.Operations.Blocked != "") == set &&
-					slices.Contains(v.Servers[0].State, topology.LabelMaintenance) == set
-			}
-		}
-		await(t, second, "the second daemon reads the state table", state(true))
+		await(t, second, "the second daemon reads the state table", hasState(true))
 
 		first.Stop()
-		require.True(t, state(true)(await(t, second, "the second daemon takes over", leads)), "the state was lost")
+		require.True(t, hasState(true)(await(t, second, "the second daemon takes over", leads)), "the state was lost")
 		first = order[0].Start(t, with(config, `monitor_name = "first"`))
-		await(t, first, "the restarted daemon reads the state table", state(true))
+		await(t, first, "the restarted daemon reads the state table", hasState(true))
 		ctl(order[0], second, "maintenance", "clear", "s1")
 		ctl(order[0], second, "call", "resume")
 		ctl(order[0], second, "call", "ack")
-		await(t, first, "it reads the rows that the other version changed", state(false))
+		await(t, first, "it reads the rows that the other version changed", hasState(false))
 		ctl(order[0], second, "call", "switchover", "s1", "--yes")
 		await(suite.Safety(t), first, "it follows the switchover", follows("s1"))
 		require.NoError(t, w.WaitAcked(t.Context(), 10))
@@ -202,8 +199,6 @@ func shareCluster(t *testing.T, p pair) {
 		lost, _, _, err := w.Check(t.Context(), c.Primary())
 		require.NoError(suite.Safety(t), err)
 		require.Empty(suite.Safety(t), lost)
-		if p.sharesHistory() {
-			requireSameHistory(t, order, [2]*binaries.Daemon{first, second})
-		}
+		requireSameHistory(t, order, [2]*binaries.Daemon{first, second})
 	})
 }

@@ -14,15 +14,15 @@ import (
 )
 
 // In these tests one version stores what it has seen of a primary. The other starts when that server is gone, so it has only
-// the rows. The first version then returns as a secondary, and shows the other's report.
+// the rows. If the two may be mixed, the first version then returns as a secondary, and shows the other's report.
 
 // TestRolloverDetachedServerAndReport has a primary that is safely past its millionth binary log, and a detached replica.
 func TestRolloverDetachedServerAndReport(t *testing.T) {
-	mixedSince(t, "0.6.0", inheritRolloverAndDetached)
+	storedSince(t, "0.6.0", inheritRolloverAndDetached)
 }
 
 func inheritRolloverAndDetached(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := newCluster(t, p.released)
 		s1, s2, s3 := c.Servers[0], c.Servers[1], c.Servers[2]
 		if s1.MySQL() {
@@ -67,12 +67,16 @@ func inheritRolloverAndDetached(t *testing.T, p pair) {
 			return v.Primary != nil || v.Operations.Running != nil
 		})
 		require.Nil(suite.Safety(t), v.Primary, "it takes the detached server for the primary")
-		first = order[0].Start(t, with(config, `monitor_name = "first"`))
-		requireReport(t, second, first, sameOperation)
+		if p.isLatest() {
+			first = order[0].Start(t, with(config, `monitor_name = "first"`))
+			requireReport(t, second, first, sameOperation)
+		}
 		require.NoError(t, obstacle.Rollback())
 		v = await(t, second, "the failover ends", func(v monitor.View) bool { return leads(v) && v.Operations.Running == nil })
 		require.Equal(suite.Safety(t), "s2", v.Primary.Name)
-		requireReport(t, second, first, sameRefusal)
+		if p.isLatest() {
+			requireReport(t, second, first, sameRefusal)
+		}
 
 		// The replica shows only that s1 has reached the number.
 		require.Contains(t, awaitRow(t, "deposed s1", `"deposed":true`, s2), `"lossless":true`)
@@ -82,10 +86,10 @@ func inheritRolloverAndDetached(t *testing.T, p pair) {
 }
 
 // TestShutdownAndReport shuts a MySQL primary down, which confirms a commit that no replica has.
-func TestShutdownAndReport(t *testing.T) { mixedSince(t, "0.6.0", inheritShutdown) }
+func TestShutdownAndReport(t *testing.T) { storedSince(t, "0.6.0", inheritShutdown) }
 
 func inheritShutdown(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		const code = "unacknowledged_commits"
 		c, config := newClusterOf(t, 3, testdb.MySQL, p.released)
 		s1 := c.Primary()
@@ -120,8 +124,10 @@ func inheritShutdown(t *testing.T, p pair) {
 			return v.Primary != nil || len(v.Diagnoses) > 0 && v.Diagnoses[0].Code == code
 		})
 		require.Nil(suite.Safety(t), after.Primary, "it has given up a confirmed commit")
-		first = order[0].Start(t, with(config, `monitor_name = "first"`))
-		requireReport(t, second, first, sameOutage)
+		if p.isLatest() {
+			first = order[0].Start(t, with(config, `monitor_name = "first"`))
+			requireReport(t, second, first, sameOutage)
+		}
 		for _, s := range c.Replicas() {
 			require.JSONEq(t, row, s.MustQuery(t, selectRow, "unacknowledged"))
 		}

@@ -14,10 +14,10 @@ import (
 
 // TestIncidentAndDisabledEvents lets one version report the outage of a paused cluster. The other version has never seen the
 // primary, so it has only the rows "incident" and "disabled events".
-func TestIncidentAndDisabledEvents(t *testing.T) { mixedSince(t, "0.9.0", inheritIncident) }
+func TestIncidentAndDisabledEvents(t *testing.T) { storedSince(t, "0.9.0", inheritIncident) }
 
 func inheritIncident(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := install(t, order[0])
 		c.Primary().MustExec(t, "CREATE EVENT app.runs ON SCHEDULE EVERY 1 DAY DO SET @a=1",
 			"CREATE EVENT app.rests ON SCHEDULE EVERY 1 DAY DISABLE DO SET @a=1")
@@ -56,10 +56,10 @@ command = ["/bin/sh", "-c", 'echo "$LOCKSTEP_EVENT" >>"$0"', %q]
 
 // TestErrantWritesAndRuns restarts the primary while no monitor runs. Only the row "errant" shows that the primary never had
 // the transaction of s3, and may therefore take writes again.
-func TestErrantWritesAndRuns(t *testing.T) { mixedSince(t, "0.9.0", inheritErrantWrites) }
+func TestErrantWritesAndRuns(t *testing.T) { storedSince(t, "0.9.0", inheritErrantWrites) }
 
 func inheritErrantWrites(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := install(t, order[0])
 		s1, s3 := c.Servers[0], c.Servers[2]
 		first := order[0].Start(t, config)

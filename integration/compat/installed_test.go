@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,10 +37,10 @@ func install(t *testing.T, tree binaries.Tree) (c *testdb.Cluster, config string
 
 // TestInstalledCluster lets one version install a cluster and fail over. The other then starts with only what is stored:
 // the identity and key, the stamps, the epoch, the intent, the terms of a pause, and lockstepctl.toml.
-func TestInstalledCluster(t *testing.T) { mixedSince(t, "0.4.0", inheritCluster) }
+func TestInstalledCluster(t *testing.T) { storedSince(t, "0.4.0", inheritCluster) }
 
 func inheritCluster(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := install(t, order[0])
 		require.Contains(t, config, "cluster_key")
 		home := t.TempDir()
@@ -63,9 +62,6 @@ func inheritCluster(t *testing.T, p pair) {
 		awaitValue(t, c.Servers[1], "SELECT COUNT(*) FROM lockstep.state WHERE name IN ('epoch', 'events', 'stamp')", "3")
 		first.Stop()
 
-		if !p.since("0.8.0") { // the manual's step before a downgrade to a release that does not know this value
-			config = strings.Replace(config, `enforce_writable = "after_restart"`, "enforce_writable = true", 1)
-		}
 		second := order[1].Start(t, config)
 		after := await(t, second, "the other version leads", leads)
 		require.Equal(suite.Safety(t), before.Primary, after.Primary)

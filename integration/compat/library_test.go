@@ -28,7 +28,7 @@ func buildProgram(t *testing.T, tree binaries.Tree, name string) string {
 }
 
 // A program that has started its monitor with a wrong value must still start.
-func TestAcceptedValues(t *testing.T) { eachSince(t, "0.6.0", compareAcceptedValues) }
+func TestAcceptedValues(t *testing.T) { withLatest(t, compareAcceptedValues) }
 
 func compareAcceptedValues(t *testing.T, p pair) {
 	accepted := func(tree binaries.Tree) surface {
@@ -42,7 +42,7 @@ func compareAcceptedValues(t *testing.T, p pair) {
 }
 
 // TestLeaderHandover lets candidates of the two versions lead in turn, until each version has handed over to the other.
-func TestLeaderHandover(t *testing.T) { mixedSince(t, "0.7.0", handOver) }
+func TestLeaderHandover(t *testing.T) { withLatest(t, handOver) }
 
 func handOver(t *testing.T, p pair) {
 	server := testdb.New(t, testdb.Options{})

@@ -19,11 +19,34 @@ func hasVoters(names ...string) func(monitor.View) bool {
 	}
 }
 
+// TestEarlierServerList starts the working tree on the list that a release has stored. The file keeps naming s1 to s3.
+func TestEarlierServerList(t *testing.T) { storedByEarlier(t, "0.3.0", inheritServerList) }
+
+func inheritServerList(t *testing.T, p pair) {
+	c, config := newClusterOf(t, 4, "", p.released)
+	if c.Primary().MySQL() {
+		t.Skip("root cannot log in over TCP to the MySQL servers of the tests")
+	}
+	first := p.released.Start(t, config)
+	await(t, first, "the release leads", leads)
+	output(t, p.released.Ctl(), "server", "add", "s4", "--address", c.Servers[3].Addr(),
+		"-u", testdb.RootUser, "--no-defaults", "--password=", "--config", first.Config, "--timeout", "1m")
+	await(t, first, "the release has the stored list", hasVoters("s1", "s2", "s3", "s4"))
+	first.Stop()
+
+	second := p.current.Start(t, config)
+	await(t, second, "the working tree leads with the stored list", func(v monitor.View) bool {
+		return leads(v) && hasVoters("s1", "s2", "s3", "s4")(v)
+	})
+	output(t, p.current.Ctl(), "server", "remove", "s2", "--config", second.Config, "--timeout", "1m")
+	await(t, second, "it changes the release's list", hasVoters("s1", "s3", "s4"))
+}
+
 // TestStoredServerList lets one version store the list and the other change it. The files keep naming s1 to s3.
-func TestStoredServerList(t *testing.T) { mixedSince(t, "0.3.0", shareServerList) }
+func TestStoredServerList(t *testing.T) { withLatest(t, shareServerList) }
 
 func shareServerList(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := newClusterOf(t, 4, "", p.released)
 		if c.Primary().MySQL() {
 			t.Skip("root cannot log in over TCP to the MySQL servers of the tests")

@@ -1,4 +1,5 @@
-// Package compat checks that the working tree keeps what every release promised.
+// Package compat checks that the working tree keeps the interfaces of the latest release, runs beside its monitors, and opens
+// the stored data of every release.
 // The expectations come from the releases themselves, which are built from the Git history.
 package compat
 
@@ -31,41 +32,40 @@ func (r release) since(number string) bool {
 	return slices.Contains(all[slices.IndexFunc(all, func(r buildinfo.Release) bool { return r.Number == number }):], r.Release)
 }
 
-// sharesHistory reports whether its monitors announce themselves and write the history table.
-func (r release) sharesHistory() bool { return r.since("0.2.0") }
-
-// sources are the directories of the product's code, apart from subdirectories named test.
-func (r release) sources() []string {
-	if r.since("0.2.0") {
-		return productSources
-	}
-	return []string{"cmd", "monitor"}
+func latestRelease() release {
+	all := buildinfo.Releases()
+	return release{all[len(all)-1]}
 }
 
-var productSources = []string{"cmd", "monitor", "internal"}
+// isLatest holds for the only release that may run beside the working tree, or continue from it.
+func (r release) isLatest() bool { return r == latestRelease() }
 
-// builds builds each release once, by commit.
-var builds = func() map[string]func() (binaries.Tree, error) {
-	m := map[string]func() (binaries.Tree, error){}
-	for _, r := range buildinfo.Releases() {
-		m[r.Commit] = sync.OnceValues(release{r}.build)
+// source returns the root of the release's files, which it unpacks into the cache directory.
+func (r release) source(t *testing.T) string {
+	t.Helper()
+	if exec.Command("git", "cat-file", "-e", r.Commit).Run() != nil {
+		suite.Missing(t, "the released commit is not in the history: use a full clone, or run 'git fetch --unshallow'")
 	}
-	return m
-}()
-
-// build unpacks the release into the cache directory and builds it there.
-func (r release) build() (binaries.Tree, error) {
 	cache, err := os.UserCacheDir()
-	if err != nil {
-		return binaries.Tree{}, err
-	}
+	require.NoError(t, err)
 	root := filepath.Join(cache, "lockstep", "releases", r.Commit)
 	if _, err := os.Stat(root); err != nil {
-		if err := r.unpack(root); err != nil {
-			return binaries.Tree{}, fmt.Errorf("unpack the release: %w", err)
-		}
+		require.NoError(t, r.unpack(root), "unpack the release")
 	}
-	return binaries.Build(context.Background(), root)
+	return root
+}
+
+// builds has a function for each root, which builds the programs there once.
+var builds sync.Map
+
+func (r release) build(t *testing.T) binaries.Tree {
+	t.Helper()
+	root := r.source(t)
+	build := func() (binaries.Tree, error) { return binaries.Build(context.Background(), root) }
+	once, _ := builds.LoadOrStore(root, sync.OnceValues(build))
+	tree, err := once.(func() (binaries.Tree, error))()
+	require.NoError(t, err)
+	return tree
 }
 
 // unpack creates root atomically. If several processes do so at once, the first copy stays.
@@ -94,62 +94,77 @@ type pair struct {
 	released, current binaries.Tree
 }
 
-// eachRelease runs a parallel subtest for every release, also in the gate.
-func eachRelease(t *testing.T, compare func(*testing.T, pair)) {
+// withLatest runs a test of an interface or of a mixed cluster.
+func withLatest(t *testing.T, compare func(*testing.T, pair)) {
 	t.Helper()
-	compareWith(t, buildinfo.Releases(), compare)
+	compareWith(t, []release{latestRelease()}, compare)
 }
 
-// eachSince is eachRelease from the release first on.
-func eachSince(t *testing.T, first string, compare func(*testing.T, pair)) {
+// storedSince runs a test of stored data for the release first and all later ones.
+func storedSince(t *testing.T, first string, compare func(*testing.T, pair)) {
 	t.Helper()
-	compareWith(t, releasesSince(first), compare)
+	compareWith(t, append(earlierReleases(first), latestRelease()), compare)
 }
 
-func releasesSince(first string) []buildinfo.Release {
-	return slices.DeleteFunc(buildinfo.Releases(), func(r buildinfo.Release) bool { return !release{r}.since(first) })
+// storedByEarlier is storedSince without the latest release, for data that a test of a mixed cluster covers there.
+func storedByEarlier(t *testing.T, first string, compare func(*testing.T, pair)) {
+	t.Helper()
+	compareWith(t, earlierReleases(first), compare)
 }
 
-// skipMiddleEnv is set by the gate, whose time must not grow with the number of releases.
-const skipMiddleEnv = "LOCKSTEP_SKIP_MIDDLE_RELEASES"
+// latestOnlyEnv is set by the gate, whose time must not grow with the number of releases.
+const latestOnlyEnv = "LOCKSTEP_LATEST_RELEASE_ONLY"
 
-// mixedSince is eachRelease for a test of mixed clusters, which applies from the release first on.
-// The gate runs it only for that release and the latest.
-func mixedSince(t *testing.T, first string, compare func(*testing.T, pair)) {
-	t.Helper()
-	releases := releasesSince(first)
-	if os.Getenv(skipMiddleEnv) != "" && len(releases) > 2 {
-		releases = slices.Delete(releases, 1, len(releases)-1)
+// earlierReleases returns the releases from first on, without the latest.
+func earlierReleases(first string) (releases []release) {
+	if os.Getenv(latestOnlyEnv) != "" {
+		return nil
 	}
-	compareWith(t, releases, compare)
+	for _, listed := range buildinfo.Releases() {
+		if r := (release{listed}); r.since(first) && !r.isLatest() {
+			releases = append(releases, r)
+		}
+	}
+	return releases
 }
 
-func compareWith(t *testing.T, releases []buildinfo.Release, compare func(*testing.T, pair)) {
+// compareWith runs a parallel subtest for each of the releases.
+func compareWith(t *testing.T, releases []release, compare func(*testing.T, pair)) {
 	t.Helper()
 	suite.Extended(t)
 	t.Parallel()
-	for _, listed := range releases {
-		r := release{listed}
+	for _, r := range releases {
 		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
-			if exec.Command("git", "cat-file", "-e", r.Commit).Run() != nil {
-				suite.Missing(t, "the released commit is not in the history: use a full clone, or run 'git fetch --unshallow'")
-			}
-			released, err := builds[r.Commit]()
-			require.NoError(t, err)
-			compare(t, pair{r, released, binaries.Current(t)})
+			compare(t, pair{r, r.build(t), binaries.Current(t)})
 		})
 	}
 }
 
-// bothWays runs a parallel subtest that starts with the release, and one that starts with the working tree.
-func (p pair) bothWays(t *testing.T, test func(t *testing.T, order [2]binaries.Tree)) {
+// eachOrder runs a parallel subtest that starts with the release. For the latest release, another starts with the working tree.
+func (p pair) eachOrder(t *testing.T, test func(t *testing.T, order [2]binaries.Tree)) {
 	t.Helper()
-	for name, order := range map[string][2]binaries.Tree{"upgrade": {p.released, p.current}, "downgrade": {p.current, p.released}} {
+	orders := map[string][2]binaries.Tree{"upgrade": {p.released, p.current}}
+	if p.isLatest() {
+		orders["downgrade"] = [2]binaries.Tree{p.current, p.released}
+	}
+	for name, order := range orders {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, order)
 		})
+	}
+}
+
+// ctlFor returns a lockstepctl for the daemon of a tree: that of the other version, if the two may be mixed.
+func (p pair) ctlFor(daemon binaries.Tree) string {
+	switch {
+	case !p.isLatest():
+		return daemon.Ctl()
+	case daemon == p.current:
+		return p.released.Ctl()
+	default:
+		return p.current.Ctl()
 	}
 }
 
@@ -158,16 +173,18 @@ type surface map[string]bool
 
 func (s surface) add(words ...string) { s[strings.Join(words, " ")] = true }
 
-// requireKept fails if the current surface lacks part of the released one. The sample
-// is a known member, which shows that the released surface was read correctly.
+// lostIn returns what the current surface lacks. The sample is a known member, which shows that s was read correctly.
+func (s surface) lostIn(t *testing.T, current surface, sample string) []string {
+	t.Helper()
+	require.Contains(t, s, sample)
+	t.Logf("compared %d items like %q", len(s), sample)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(item string) bool { return current[item] })
+}
+
+// requireKept fails if the current surface lacks a part of the released one that is not a deliberate break.
 func requireKept(t *testing.T, released, current surface, sample string) {
 	t.Helper()
-	require.Contains(t, released, sample)
-	gone := slices.DeleteFunc(slices.Sorted(maps.Keys(released)), func(item string) bool { return current[item] })
-	if len(gone) > 0 {
-		t.Errorf("released, but now removed or changed:\n%s", strings.Join(gone, "\n"))
-	}
-	t.Logf("compared %d items like %q", len(released), sample)
+	requireListed(t, released.lostIn(t, current, sample))
 }
 
 // output runs a program that must succeed.

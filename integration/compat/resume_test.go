@@ -19,10 +19,10 @@ import (
 )
 
 // TestFlashbackMarks kills a daemon in the middle of a flashback, which the other version has to finish.
-func TestFlashbackMarks(t *testing.T) { mixedSince(t, "0.3.0", resumeFlashback) }
+func TestFlashbackMarks(t *testing.T) { storedSince(t, "0.3.0", resumeFlashback) }
 
 func resumeFlashback(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := newCluster(t, p.released, "--flashback")
 		config = with(config, fmt.Sprintf("salvage_dir = %q", t.TempDir()))
 		s1 := c.Primary()
@@ -43,7 +43,7 @@ func resumeFlashback(t *testing.T, p pair) {
 
 		output(t, order[0].Ctl(), "call", "flashback", "s1", "--yes", "--wait=false", "--server", first.URL, "--timeout", "1m")
 		awaitValue(t, primary, `SELECT COUNT(*) FROM lockstep.state WHERE value LIKE '%"stage":"comparing"%'`, "1")
-		if p.since("0.6.0") {
+		if p.isLatest() {
 			secondary := order[1].Start(t, config)
 			requireReport(t, first, secondary, sameRebuild)
 			secondary.Stop()
@@ -63,18 +63,18 @@ func resumeFlashback(t *testing.T, p pair) {
 }
 
 // TestRollingProgress lets the lockstepctl of one version continue the run that the other has left at its second server.
-func TestRollingProgress(t *testing.T) { mixedSince(t, "0.3.0", resumeRolling) }
+func TestRollingProgress(t *testing.T) { storedSince(t, "0.3.0", resumeRolling) }
 
 func resumeRolling(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := newCluster(t, p.released)
 		d, dir := order[0].Start(t, config), t.TempDir()
 		output(t, order[0].Ctl(), "wait", "healthy", "--cluster", "main", "--server", d.URL, "--timeout", "1m")
 		const failsSecond = `echo $LOCKSTEP_SERVER >>"$0"; [ $(wc -l <"$0") != 2 ] && touch "$REQUESTS/$LOCKSTEP_SERVER"`
 		roll := func(tree binaries.Tree) binaries.Result {
 			requests := t.TempDir()
-			// If both programs are 0.4.0 or later, a run waits two minutes for each server that does not restart.
-			if p.since("0.4.0") || tree == p.current && order[0] == p.current {
+			// From 0.4.0 on, a run waits two minutes for each server that does not restart.
+			if p.since("0.4.0") || tree == p.current {
 				stop := restartOnRequest(t, c, requests)
 				defer stop()
 			}
@@ -82,6 +82,11 @@ func resumeRolling(t *testing.T, p pair) {
 				"--server", d.URL, "--timeout", "1m", "--", "sh", "-c", failsSecond, filepath.Join(dir, "visited"))
 		}
 		require.NotZero(t, roll(order[0]).Code)
+		if !p.isLatest() {
+			d.Stop()
+			d = order[1].Start(t, config)
+			output(t, order[1].Ctl(), "wait", "healthy", "--cluster", "main", "--server", d.URL, "--timeout", "1m")
+		}
 		r := roll(order[1])
 		require.Zero(t, r.Code, r.Stdout+r.Stderr)
 		require.Equal(t, []string{"s2", "s3", "s3", "s1"}, strings.Fields(readFile(t, dir, "visited")))

@@ -16,7 +16,7 @@ import (
 )
 
 // TestStoredNames reads the source, because many rows and fields exist only for a moment or after a crash.
-func TestStoredNames(t *testing.T) { eachSince(t, "0.6.0", compareStoredNames) }
+func TestStoredNames(t *testing.T) { storedSince(t, "0.6.0", compareStoredNames) }
 
 func compareStoredNames(t *testing.T, p pair) {
 	source := func(tree binaries.Tree) string {
@@ -37,7 +37,7 @@ func compareStoredNames(t *testing.T, p pair) {
 		return s
 	}
 	releasedRows := rows(released)
-	requireKept(t, releasedRows, rows(current), "switchover")
+	require.Empty(t, releasedRows.lostIn(t, rows(current), "switchover"), "rows that the working tree does not read")
 
 	// A type may get another name or package, so any struct with all the fields will do.
 	documents := func(source string) (fields [][]string) {
@@ -84,7 +84,7 @@ func linesWith(word, text string) string {
 
 // TestRowsOfAKilledMonitor starts each version on the rows that 0.7.0 leaves if it dies at the worst moment. The test writes
 // them, and the release's own run shows that they are right.
-func TestRowsOfAKilledMonitor(t *testing.T) { mixedSince(t, "0.7.0", cleanUpAfterKill) }
+func TestRowsOfAKilledMonitor(t *testing.T) { storedSince(t, "0.7.0", cleanUpAfterKill) }
 
 func cleanUpAfterKill(t *testing.T, p pair) {
 	c, config := newCluster(t, p.released)

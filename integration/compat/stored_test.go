@@ -28,25 +28,29 @@ func listsPeer(name string, primary bool) func(monitor.View) bool {
 	}
 }
 
+// moves returns the history without the rejoins, newest first.
+func moves(t testing.TB, tree binaries.Tree, source ...string) (lines []string) {
+	t.Helper()
+	var history []operation.Record
+	printed := output(t, tree.Ctl(), append(source, "history", "-o", "json", "--timeout", "1m")...)
+	require.NoError(t, json.Unmarshal([]byte(printed), &history))
+	for _, r := range history {
+		if r.Kind != operation.Rejoin {
+			lines = append(lines, fmt.Sprint(r.Kind, " ", r.Outcome, " on ", r.Monitor, ": ", r.ID, r.From, r.To, len(r.Steps)))
+		}
+	}
+	return lines
+}
+
 // requireSameHistory requires that both daemons, and both versions of lockstepctl without a daemon, show the
 // failover that the first daemon has stored and the switchover that the second has.
 func requireSameHistory(t *testing.T, trees [2]binaries.Tree, daemons [2]*binaries.Daemon) {
 	t.Helper()
-	read := func(t testing.TB, tree binaries.Tree, source ...string) (moves []string) {
-		var history []operation.Record
-		require.NoError(t, json.Unmarshal([]byte(output(t, tree.Ctl(), append(source, "history", "-o", "json", "--timeout", "1m")...)), &history))
-		for _, r := range history {
-			if r.Kind != operation.Rejoin {
-				moves = append(moves, fmt.Sprint(r.Kind, " ", r.Outcome, " on ", r.Monitor, ": ", r.ID, r.From, r.To, len(r.Steps)))
-			}
-		}
-		return moves
-	}
 	var seen [][]string
 	suite.Eventually(t, func(t testing.TB) bool {
 		seen = nil
 		for i, tree := range trees {
-			seen = append(seen, read(t, tree, "--server", daemons[i].URL), read(t, tree, "--direct", "--config", daemons[i].Config))
+			seen = append(seen, moves(t, tree, "--server", daemons[i].URL), moves(t, tree, "--direct", "--config", daemons[i].Config))
 		}
 		require.True(t, len(seen[0]) == 2 && len(slices.CompactFunc(slices.Clone(seen), slices.Equal)) == 1, "%q", seen)
 		return true
@@ -55,8 +59,45 @@ func requireSameHistory(t *testing.T, trees [2]binaries.Tree, daemons [2]*binari
 	require.Contains(t, seen[0][1], "failover done on first")
 }
 
+// TestEarlierStateAndHistory starts the working tree on the state table and the history that a release has left after a failover.
+func TestEarlierStateAndHistory(t *testing.T) { storedByEarlier(t, "0.1.0", inheritStateAndHistory) }
+
+func inheritStateAndHistory(t *testing.T, p pair) {
+	c, config := newCluster(t, p.released)
+	ctl := func(tree binaries.Tree, d *binaries.Daemon, commands ...string) {
+		t.Helper()
+		for _, command := range commands {
+			output(t, tree.Ctl(), append(strings.Fields(command), "--server", d.URL, "--timeout", "1m")...)
+		}
+	}
+	first := p.released.Start(t, with(config, `monitor_name = "first"`))
+	ctl(p.released, first, "wait healthy --cluster main")
+	await(t, first, "the release leads", leads)
+	require.NoError(t, c.Primary().Kill())
+	before := await(t, first, "the failover ends", func(v monitor.View) bool {
+		return leads(v) && v.Primary.Name != "s1" && v.Operations.Running == nil
+	})
+	require.NoError(t, c.Primary().Restart(t.Context(), "--read-only"))
+	ctl(p.released, first, "wait replica s1", "promotion set s1 prefer", "maintenance set s1", "call pause")
+	awaitRow(t, "pause", "true", c.Replicas()...)
+	history := moves(t, p.released, "--server", first.URL)
+	first.Stop()
+
+	second := p.current.Start(t, with(config, `monitor_name = "second"`))
+	after := await(t, second, "the working tree leads", leads)
+	require.Equal(suite.Safety(t), before.Primary.Name, after.Primary.Name)
+	require.True(t, hasState(true)(after), "the state was lost")
+	if p.since("0.2.0") { // the first release with a history table
+		require.Len(t, history, 1)
+		require.Equal(t, history, moves(t, p.current, "--direct", "--config", second.Config))
+	}
+	ctl(p.current, second, "maintenance clear s1", "resume", "ack")
+	await(t, second, "it changes the release's rows", hasState(false))
+	ctl(p.current, second, "switchover s1 --yes")
+}
+
 // TestSalvageFiles lets each version save the same transaction into one directory, the release first.
-func TestSalvageFiles(t *testing.T) { mixedSince(t, "0.2.0", compareSalvageFiles) }
+func TestSalvageFiles(t *testing.T) { storedSince(t, "0.2.0", compareSalvageFiles) }
 
 func compareSalvageFiles(t *testing.T, p pair) {
 	dir := t.TempDir()

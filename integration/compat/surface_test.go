@@ -1,13 +1,10 @@
 package compat
 
 import (
-	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,13 +22,13 @@ func captures(pattern, text string) []string {
 	return out
 }
 
-func TestCommandsAndFlags(t *testing.T) { eachRelease(t, compareCommandsAndFlags) }
+func TestCommandsAndFlags(t *testing.T) { withLatest(t, compareCommandsAndFlags) }
 
 func compareCommandsAndFlags(t *testing.T, p pair) {
 	before, now := surface{}, surface{}
 	var walk func(program string, path []string)
 	walk = func(program string, path []string) {
-		maps.Copy(now, currentFlags(t, filepath.Join(p.current.Dir(), program), path))
+		now.addHelp(t, filepath.Join(p.current.Dir(), program), path)
 		help := before.addHelp(t, filepath.Join(p.released.Dir(), program), path)
 		for _, name := range subcommands(help) {
 			walk(program, append(slices.Clone(path), name))
@@ -39,31 +36,10 @@ func compareCommandsAndFlags(t *testing.T, p pair) {
 	}
 	walk("lockstepd", nil)
 	walk("lockstepctl", nil)
-	if p.since("0.5.0") { // the help omits these
-		for _, hidden := range []string{"call", "set", "clear"} {
-			walk("lockstepctl", []string{hidden})
-		}
+	for _, hidden := range []string{"call", "set", "clear"} { // the help omits these
+		walk("lockstepctl", []string{hidden})
 	}
 	requireKept(t, before, now, "lockstepctl call switchover --cluster")
-}
-
-var (
-	flagsMu        sync.Mutex
-	flagsByCommand = map[string]surface{}
-)
-
-// currentFlags reads the help of a command once for all releases, because each reading starts two processes.
-func currentFlags(t *testing.T, program string, path []string) surface {
-	t.Helper()
-	flagsMu.Lock()
-	defer flagsMu.Unlock()
-	command := program + " " + strings.Join(path, " ")
-	if flagsByCommand[command] == nil {
-		flags := surface{}
-		flags.addHelp(t, program, path)
-		flagsByCommand[command] = flags
-	}
-	return flagsByCommand[command]
 }
 
 // subcommands returns the commands that a help text lists, under whatever headings.
@@ -108,7 +84,7 @@ func cells(line string) []string {
 	return strings.Split(strings.ReplaceAll(line[2:], "`", ""), " | ")
 }
 
-func TestConfigurationKeys(t *testing.T) { eachRelease(t, compareConfigurationKeys) }
+func TestConfigurationKeys(t *testing.T) { withLatest(t, compareConfigurationKeys) }
 
 func compareConfigurationKeys(t *testing.T, p pair) {
 	keys := func(tree binaries.Tree) surface {
@@ -141,22 +117,13 @@ func compareConfigurationKeys(t *testing.T, p pair) {
 	requireKept(t, keys(p.released), keys(p.current), "[cluster.NAME] quorum accepts majority_of_all")
 }
 
-// referencePage reads a page of the reference, which up to 0.4.0 had no folder of its own.
-func referencePage(t *testing.T, tree binaries.Tree, name string) string {
-	t.Helper()
-	if _, err := os.Stat(filepath.Join(tree.Root, "docs", name)); err == nil {
-		return readFile(t, tree.Root, "docs", name)
-	}
-	return readFile(t, tree.Root, "docs", "reference", name)
-}
-
 // The page lists metrics that one scrape does not show. A test of package api holds it to the code.
-func TestMetrics(t *testing.T) { eachRelease(t, compareMetrics) }
+func TestMetrics(t *testing.T) { withLatest(t, compareMetrics) }
 
 func compareMetrics(t *testing.T, p pair) {
 	metrics := func(tree binaries.Tree) surface {
 		s := surface{}
-		for line := range strings.Lines(referencePage(t, tree, "metrics.md")) {
+		for line := range strings.Lines(readFile(t, tree.Root, "docs/reference/metrics.md")) {
 			if row := cells(line); len(row) >= 4 && strings.HasPrefix(row[0], "lockstep_") {
 				s.add(row[:3]...)
 			}
@@ -166,11 +133,11 @@ func compareMetrics(t *testing.T, p pair) {
 	requireKept(t, metrics(p.released), metrics(p.current), "lockstep_faults gauge cluster, code")
 }
 
-func TestHookEvents(t *testing.T) { eachRelease(t, compareHookEvents) }
+func TestHookEvents(t *testing.T) { withLatest(t, compareHookEvents) }
 
 func compareHookEvents(t *testing.T, p pair) {
 	before, now := surface{}, surface{}
-	events, _, _ := strings.Cut(referencePage(t, p.released, "hooks.md"), "\n## The fence command")
+	events, _, _ := strings.Cut(readFile(t, p.released.Root, "docs/reference/hooks.md"), "\n## The fence command")
 	for line := range strings.Lines(events) {
 		if row := cells(line); row != nil && !strings.HasPrefix(row[0], "LOCKSTEP_") {
 			for name := range strings.SplitSeq(row[0], ", ") {
@@ -186,13 +153,13 @@ func compareHookEvents(t *testing.T, p pair) {
 
 // These are the variables of lockstepctl and of the fence and rebuild commands.
 // Those of hooks are compared in a running daemon.
-func TestEnvironmentVariables(t *testing.T) { eachRelease(t, compareEnvironmentVariables) }
+func TestEnvironmentVariables(t *testing.T) { withLatest(t, compareEnvironmentVariables) }
 
 func compareEnvironmentVariables(t *testing.T, p pair) {
-	variables := func(tree binaries.Tree, dirs ...string) surface {
+	variables := func(tree binaries.Tree) surface {
 		s := surface{}
 		args := []string{"-rhoE", "--include=*.go", "--exclude=*_test.go", "--exclude-dir=test", `"LOCKSTEP_[A-Z_]+`}
-		for _, dir := range dirs {
+		for _, dir := range []string{"cmd", "monitor", "internal"} {
 			args = append(args, filepath.Join(tree.Root, dir))
 		}
 		for _, name := range captures(`([A-Z_]+)`, output(t, "grep", args...)) {
@@ -200,5 +167,5 @@ func compareEnvironmentVariables(t *testing.T, p pair) {
 		}
 		return s
 	}
-	requireKept(t, variables(p.released, p.sources()...), variables(p.current, productSources...), "LOCKSTEP_DONOR_ADDRESS")
+	requireKept(t, variables(p.released), variables(p.current), "LOCKSTEP_DONOR_ADDRESS")
 }

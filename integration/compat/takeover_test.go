@@ -19,16 +19,14 @@ import (
 
 // TestSignalsWitnessAndCommitDelay lets one version follow the other's signal locks, and then inherit its witness and its
 // commit delay. They share a cluster to save time.
-func TestSignalsWitnessAndCommitDelay(t *testing.T) { mixedSince(t, "0.5.0", followAndTakeOver) }
+func TestSignalsWitnessAndCommitDelay(t *testing.T) { withLatest(t, followAndTakeOver) }
 
 func followAndTakeOver(t *testing.T, p pair) {
-	p.bothWays(t, func(t *testing.T, order [2]binaries.Tree) {
+	p.eachOrder(t, func(t *testing.T, order [2]binaries.Tree) {
 		c, config := newCluster(t, p.released)
 		if c.Primary().MySQL() {
 			t.Skip("root cannot log in over TCP to the MySQL servers of the tests")
 		}
-		witness := testdb.New(t, testdb.Options{Name: "w4", ServerID: 4, NoAccounts: true})
-		const groupCommit = "SET GLOBAL binlog_commit_wait_count=%d, GLOBAL binlog_commit_wait_usec=%d"
 		c.Primary().MustExec(t, fmt.Sprintf(groupCommit, 3, 1200))
 
 		// Without max_catch_up, the second daemon knows the operator's values only from the first one's row.
@@ -39,21 +37,61 @@ func followAndTakeOver(t *testing.T, p pair) {
 		awaitSignals(t, c.Servers[1])
 
 		await(t, first, "it lists the second daemon", listsPeer("second", false))
-		output(t, order[1].Ctl(), "server", "add", "w4", "--witness", "--address", witness.Addr(),
-			"-u", testdb.RootUser, "--no-defaults", "--password=", "--config", first.Config, "--timeout", "1m")
+		addWitness(t, order[1], first)
 		for i, d := range []*binaries.Daemon{first, second} {
 			await(t, d, "the daemon shows the witness", hasWitness)
 			require.Contains(t, output(t, order[i].Ctl(), "server", "list", "--config", d.Config, "--timeout", "1m"), "witness = true")
 		}
 
-		for _, s := range c.Servers {
-			awaitValue(t, s, "SELECT COUNT(*) FROM lockstep.state WHERE name = 'group commit'", "1")
-		}
-		first.Stop()
-		c.Primary().MustExec(t, fmt.Sprintf(groupCommit, 99973, 4073)) // what a daemon leaves if it dies during an overload
-		awaitValue(t, c.Primary(), "SELECT CONCAT(@@binlog_commit_wait_count, ' ', @@binlog_commit_wait_usec)", "3 1200")
-		await(t, second, "it leads and keeps the witness", func(v monitor.View) bool { return leads(v) && hasWitness(v) })
+		stopDuringOverload(t, c, first)
+		requireWitnessAndCommitDelay(t, c, second)
 	})
+}
+
+// TestEarlierWitnessAndCommitDelay starts the working tree on the witness and the commit delay that a release has stored.
+func TestEarlierWitnessAndCommitDelay(t *testing.T) {
+	storedByEarlier(t, "0.5.0", inheritWitnessAndCommitDelay)
+}
+
+func inheritWitnessAndCommitDelay(t *testing.T, p pair) {
+	c, config := newCluster(t, p.released)
+	if c.Primary().MySQL() {
+		t.Skip("root cannot log in over TCP to the MySQL servers of the tests")
+	}
+	c.Primary().MustExec(t, fmt.Sprintf(groupCommit, 3, 1200))
+	first := p.released.Start(t, with(config, `max_catch_up = "3s"`))
+	await(t, first, "the release leads", leads)
+	addWitness(t, p.released, first)
+	await(t, first, "the release shows the witness", hasWitness)
+	stopDuringOverload(t, c, first)
+	requireWitnessAndCommitDelay(t, c, p.current.Start(t, config))
+}
+
+const groupCommit = "SET GLOBAL binlog_commit_wait_count=%d, GLOBAL binlog_commit_wait_usec=%d"
+
+// addWitness starts the server w4, and adds it with the lockstepctl of a tree.
+func addWitness(t *testing.T, tree binaries.Tree, d *binaries.Daemon) {
+	t.Helper()
+	witness := testdb.New(t, testdb.Options{Name: "w4", ServerID: 4, NoAccounts: true})
+	output(t, tree.Ctl(), "server", "add", "w4", "--witness", "--address", witness.Addr(),
+		"-u", testdb.RootUser, "--no-defaults", "--password=", "--config", d.Config, "--timeout", "1m")
+}
+
+// stopDuringOverload stops a daemon, and leaves the commit delay as if the daemon had died during an overload.
+func stopDuringOverload(t *testing.T, c *testdb.Cluster, d *binaries.Daemon) {
+	t.Helper()
+	for _, s := range c.Servers {
+		awaitValue(t, s, "SELECT COUNT(*) FROM lockstep.state WHERE name = 'group commit'", "1")
+	}
+	d.Stop()
+	c.Primary().MustExec(t, fmt.Sprintf(groupCommit, 99973, 4073))
+}
+
+// requireWitnessAndCommitDelay waits until a daemon has restored the operator's commit delay, and leads with the witness.
+func requireWitnessAndCommitDelay(t *testing.T, c *testdb.Cluster, d *binaries.Daemon) {
+	t.Helper()
+	awaitValue(t, c.Primary(), "SELECT CONCAT(@@binlog_commit_wait_count, ' ', @@binlog_commit_wait_usec)", "3 1200")
+	await(t, d, "it leads and keeps the witness", func(v monitor.View) bool { return leads(v) && hasWitness(v) })
 }
 
 // hasWitness holds if w4 is a witness, and the maintenance that is stored for earlier releases is not taken for an operator's.
