@@ -1,10 +1,7 @@
 package sim
 
-// The causes of a lost write that are no exemptions.
-const (
-	lossOutsideGuarantee = "no guarantee (asynchronous, or several primary monitors allowed)"
-	lossUnexplained      = "unexplained"
-)
+// lossOutsideGuarantee is the only permitted cause of a lost write that is no exemption.
+const lossOutsideGuarantee = "no guarantee (asynchronous, or several primary monitors allowed)"
 
 // judging charges the exemptions to a write until the returned function is called.
 func (k *checker) judging(w *write) (done func()) {
@@ -13,8 +10,9 @@ func (k *checker) judging(w *write) (done func()) {
 	return func() { k.judged = before }
 }
 
-// countLosses counts the confirmed writes that the last primary lacks, by the exemption that excused each.
-func (k *checker) countLosses() {
+// checkLosses counts the confirmed writes that the last primary lacks, by the exemption that excused each. A loss without
+// an exemption breaks P1: it has passed between the checks of P1 and P4, which run only at commits and publications.
+func (k *checker) checkLosses() {
 	if k.published == nil || !k.published.publishes() {
 		return // an operator has yet to choose the data
 	}
@@ -28,8 +26,7 @@ func (k *checker) countLosses() {
 		case !k.c.opt.SemiSync || !k.exclusive():
 			k.c.stats.Lost[lossOutsideGuarantee]++
 		default:
-			k.c.w.logf("LOST %s of %s, without an exemption", w.gtid, w.on.name)
-			k.c.stats.Lost[lossUnexplained]++
+			k.c.w.fail("P1", "the last primary %s lacks %s, which %s confirmed, and no exemption applies", k.published.name, w.gtid, w.on.name)
 		}
 	}
 }
