@@ -26,7 +26,8 @@ func (k *checker) checkLosses() {
 		case !k.c.opt.SemiSync || !k.exclusive():
 			k.c.stats.Lost[lossOutsideGuarantee]++
 		default:
-			k.c.w.fail("P1", "the last primary %s lacks %s, which %s confirmed, and no exemption applies", k.published.name, w.gtid, w.on.name)
+			k.c.w.fail("P1", "the last primary %s lacks %s, which %s confirmed, and no exemption applies",
+				k.published.name, w.gtid, w.on.name)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func TestOpenFailures(t *testing.T) {
 			s := read(t, file)
 			r := Run(s, false)
 			require.NotNil(t, r.Violation, "the run no longer fails")
-			require.Equal(t, essence(s.Note), essence(r.Violation.Error()), "the run fails in another way than its note says: %v", r.Violation)
+			require.Equal(t, essence(s.Note), essence(r.Violation.Error()), "another violation than in the note: %v", r.Violation)
 		})
 	}
 }
