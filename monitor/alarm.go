@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // deliveryTime is how long hooks get to send a message before it is stored as sent. If the monitor dies sooner, its successor repeats it.
@@ -34,17 +35,14 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 	a.observedAt = s.Now
 	a.followRole(v.Monitor.Primary)
 
-	status := alarmView{new(v.WithReport())}
-	if status.Health == "" {
-		status.conclude()
-	}
-	alarm, concerns := &a.shared, status.listConcerns()
-	a.shared.Observe(status.situationOf(concerns), elapsed)
+	status := view.ForAlarm(v)
+	alarm, concerns := &a.shared, status.ListConcerns()
+	a.shared.Observe(status.SituationOf(concerns), elapsed)
 	if !a.leads {
-		alarm, concerns = &a.own, status.ownConcerns(concerns, a.shared.News() >= 0, a.own.Incident.Outage)
-		a.own.Observe(status.situationOf(concerns), elapsed)
+		alarm, concerns = &a.own, status.OwnConcerns(concerns, a.shared.News() >= 0, a.own.Incident.Outage)
+		a.own.Observe(status.SituationOf(concerns), elapsed)
 	}
-	if message, due := status.nextMessage(alarm, concerns); due {
+	if message, due := status.NextMessage(alarm, concerns); due {
 		message.Number = a.last.Number + 1
 		a.last, a.sentAt = message, s.Now
 	}
@@ -79,27 +77,4 @@ func (a *alarms) saveIncident(s *snapshot.Snapshot) {
 		a.stored = a.shared.Incident
 		a.store.Incident.Set(a.stored)
 	}
-}
-
-// nextMessage returns the message that is due, and notes it in the alarm.
-func (v alarmView) nextMessage(alarm *report.Alarm, concerns []concern) (m report.Message, due bool) {
-	i, reminds := alarm.News(), false
-	if i < 0 {
-		i, reminds = alarm.Reminder(v.TakenAt), true
-	}
-	switch in := alarm.Incident; {
-	case i >= 0:
-		cause := concerns[i].cause
-		text, summary := v.alarmText(cause, reminds), v.alarmSummary(cause, reminds)
-		if in.Outage && !v.lacksWriter() && v.Primary != nil {
-			text, summary = "There is a working primary again. "+text, "The outage is over. "+summary
-		}
-		alarm.Raise(v.TakenAt, report.Problem{Code: cause.Code, Server: cause.Server, Text: cause.Happened})
-		return report.Message{Code: cause.Code, Server: cause.Server, Text: text, Summary: summary}, true
-	case alarm.Over() && v.Health == HealthOK && !v.inTransition():
-		alarm.Incident = report.Incident{}
-		text, summary := v.allClearText(in), v.allClearSummary(in)
-		return report.Message{AllClear: true, Code: in.Code, Server: in.Server, Text: text, Summary: summary}, true
-	}
-	return m, false
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/internal/advertise"
 	"github.com/lockstep-ha/lockstep/monitor/internal/assess"
@@ -14,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -38,7 +40,7 @@ func (b *viewBuilder) blank(reason string) *View {
 		Operations: OperationsView{AutoFailover: b.env.Policy.AutoFailover, AutoRejoin: b.env.Policy.AutoRejoin,
 			Joining: []string{}, Rebuilding: []RebuildView{}, Rejected: map[string]string{}},
 	}
-	v.Monitor.Reason, v.Readiness = reason, readiness.Blocked(notChecked(reason))
+	v.Monitor.Reason, v.Readiness = reason, readiness.Blocked(view.NotChecked(reason))
 	v.Monitors, v.Holder = listMonitors(&b.cfg, b.instance, &snapshot.Snapshot{}, nil), HolderNone
 	for _, s := range b.servers {
 		v.Servers = append(v.Servers, ServerView{Name: s.Name, Address: s.Address, State: []string{}, Evidence: topology.NotAsked.String(),
@@ -84,11 +86,10 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	v := &View{
 		Cluster: b.cfg.Cluster, ClusterID: b.cfg.ClusterID, Reason: o.Reason, Monitor: b.self(), Tick: b.ticks, TakenAt: b.env.Clock.Wall(),
 		TickMS: float64((now - began).Microseconds()) / 1000, Servers: make([]ServerView, len(s.Servers)), Faults: []FaultView{}, Notes: []string{},
-		deadline: o.Deadline, lease: s.Election.Lease,
 	}
+	*view.FactsOf(v) = view.Facts{Deadline: o.Deadline, Lease: s.Election.Lease, SettledAt: s.Election.SettledAt}
 	v.Monitor.Role, v.Monitor.Reason, v.Monitor.Majority = s.Election.Role, s.Election.Reason, s.Election.Tally
 	v.Monitor.Primary = s.Election.Role != election.Secondary
-	v.Monitor.settledAt = s.Election.SettledAt
 	v.Monitors = listMonitors(&b.cfg, b.instance, s, b.rosters)
 	if v.Holder = holderAbility(v.Monitors); v.Holder == HolderNone && untrustedMajority(s) {
 		v.Holder = HolderUnknown
@@ -105,7 +106,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	adviseOnDenials(v, s.Servers, b.servers)
 	findings := b.addFindings(v, s, primary)
 	v.Operations = b.operationsView(s)
-	v.Operations.Pending = pendingReason(v)
+	v.Operations.Pending = view.PendingReason(v)
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.env.Policy.ReplicationPassword), b.tooFew(s))...)
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.cfg.Quorum, b.given.list(), b.list)...)
@@ -116,9 +117,9 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 	v.Notes = append(v.Notes, b.cautions(s)...)
 	b.addStandby(v, s)
 	completeRemedies(v, b.leader.Adviser(s), findings)
-	blamePaths(v)
+	view.BlamePaths(v)
 	b.trackOutage(v, s)
-	v.lacksRebuildMethod = len(b.env.Policy.RebuildCommand) == 0 && b.env.Policy.RebuildUser == "" && !b.planner.CustomRebuild
+	view.FactsOf(v).LacksRebuildMethod = len(b.env.Policy.RebuildCommand) == 0 && b.env.Policy.RebuildUser == "" && !b.planner.CustomRebuild
 	return v
 }
 
@@ -126,7 +127,7 @@ func (b *viewBuilder) build(s *snapshot.Snapshot, o advertise.Offer, began, took
 func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) []snapshot.Fault {
 	report := checks.Report{Notes: v.Notes, Transient: b.disrupted(s), Members: b.list.Servers}
 	for _, f := range v.Faults {
-		report.Faults = append(report.Faults, f.finding())
+		report.Faults = append(report.Faults, findingOf(f))
 	}
 	report.Faults = slices.Concat(report.Faults, b.leader.Faults(s), b.members.Faults(s))
 	report.Notes = append(report.Notes, b.listNotes()...)
@@ -134,15 +135,15 @@ func (b *viewBuilder) addFindings(v *View, s *snapshot.Snapshot, primary int) []
 		report.Faults = append(report.Faults, b.store.WatcherFaults()...)
 	}
 	b.checks.Report(s, &report)
-	v.Faults, v.Notes, v.supply = v.Faults[:0], report.Notes, report.Supply
+	v.Faults, v.Notes, view.FactsOf(v).Supply = v.Faults[:0], report.Notes, report.Supply
 	for _, f := range report.Faults {
 		v.Faults = append(v.Faults, faultView(f))
 	}
 	if primary >= 0 && b.env.Policy.ReplicationUser != "" {
 		v.Notes = append(v.Notes, topology.UnprovenNames(s.Servers, s.Graph, primary)...)
 	}
-	v.asking = report.Pending || discovering(b.rosters)
-	b.checked = b.checked || !v.asking && anyUp(s.Servers)
+	view.FactsOf(v).Asking = report.Pending || discovering(b.rosters)
+	b.checked = b.checked || !view.FactsOf(v).Asking && anyUp(s.Servers)
 	return report.Faults
 }
 
@@ -156,8 +157,8 @@ func (b *viewBuilder) assess(v *View, s *snapshot.Snapshot) {
 	sight := b.failover.Sight(s, b.planner.Cluster(s))
 	sight.Primary = snapshot.LikelyPrimary(s.Servers, s.Primary.Current)
 	b.place.measure(s.Servers)
-	v.leader = b.place.leader(s, sight.Primary, b.cfg.Site, b.view.Load().received.report)
-	sight.Leader = v.leader
+	sight.Leader = b.place.leader(s, sight.Primary, b.cfg.Site, view.FactsOf(b.view.Load()).Received.Report)
+	view.FactsOf(v).Leader = report.Leader(sight.Leader)
 	unchecked := b.checks.Failed(s.Servers)
 	if !b.checked && anyUp(s.Servers) {
 		unchecked = "the monitor has not finished its first checks of the servers"
@@ -228,8 +229,9 @@ func (b *viewBuilder) operationsView(s *snapshot.Snapshot) OperationsView {
 		v.Paused = failover.Gate{Paused: true, PauseTerms: v.Pause.Suffix()}.Reason()
 	}
 	if r := b.runner.Current(); r != nil {
-		v.Running = &RunningView{ID: r.Record.ID, Kind: r.Plan.Kind, From: r.Plan.From, To: r.Plan.To, Remedy: r.Remedy(),
-			commitsWait: r.Plan.Kind == operation.Failover && r.Record.TurnedAt != nil && r.Record.WritesStoppedAt != nil && r.Record.WritesResumedAt == nil}
+		v.Running = &RunningView{ID: r.Record.ID, Kind: r.Plan.Kind, From: r.Plan.From, To: r.Plan.To, Remedy: r.Remedy()}
+		stillStopped := r.Record.WritesStoppedAt != nil && r.Record.WritesResumedAt == nil
+		view.SetCommitsWait(v.Running, r.Plan.Kind == operation.Failover && r.Record.TurnedAt != nil && stillStopped)
 		if n := len(r.Record.Steps); n > 0 {
 			st := r.Record.Steps[n-1]
 			v.Running.Step, v.Running.Detail = st.Server+": "+st.Name, st.Detail

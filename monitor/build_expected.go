@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -18,7 +19,7 @@ func (b *viewBuilder) addExpected(v *ServerView, s *snapshot.Snapshot, i, primar
 	if delay > 0 && slices.Contains(v.State, topology.LabelLagging) && !b.lag.Overdue(&s.Servers[i], delay+b.cfg.LagLimit, now) {
 		v.Expected = append(v.Expected, topology.LabelLagging)
 	}
-	usable := v.Unfit == "" && v.barred.Code == ""
+	usable := v.Unfit == "" && view.FactsOfServer(v).Barred.Code == ""
 	if usable && b.servers[i].Drain && slices.Contains(v.State, topology.LabelDrained) {
 		v.Expected = append(v.Expected, topology.LabelDrained)
 	}

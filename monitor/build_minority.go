@@ -8,13 +8,9 @@ import (
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-const codeTooFewServers = "too_few_servers"
-
-// recoverRemedy ends every remedy for a lost majority.
-const recoverRemedy = "If they are lost for good, read about a recovery: lockstepctl recover --help"
 
 // tooFew is the fault of a monitor that reaches fewer servers than a majority takes.
 func (p *parts) tooFew(s *snapshot.Snapshot) []FaultView {
@@ -41,16 +37,16 @@ func (p *parts) tooFew(s *snapshot.Snapshot) []FaultView {
 	remedy := "let the monitor log in to the servers that deny it access"
 	switch {
 	case unresolved:
-		remedy = unresolvedRemedy + "; see docs/runbooks/majority-lost.md"
+		remedy = view.UnresolvedRemedy + "; see docs/runbooks/majority-lost.md"
 	case len(running) > 0: // a recovery would make a second primary
 		remedy = "repair the network from this host to " + human.List(running, "and") + ", which another monitor reaches"
 		if len(silent) > 0 {
 			remedy += ", and check whether " + human.List(silent, "or") + " has stopped"
 		}
 	case len(silent) > 0:
-		remedy = "start " + toStart(silent, p.lastPrimary(s), t.Needed-t.Running) + ", or repair the network. " + recoverRemedy
+		remedy = "start " + toStart(silent, p.lastPrimary(s), t.Needed-t.Running) + ", or repair the network. " + view.RecoverRemedy
 	}
-	return []FaultView{{Code: codeTooFewServers, Remedy: remedy,
+	return []FaultView{{Code: view.CodeTooFewServers, Remedy: remedy,
 		Text: fmt.Sprintf("%d of %d votes can be reached from here, and a majority "+
 			"needs %d: this monitor cannot publish a primary", t.Running, t.Total, t.Needed)}}
 }

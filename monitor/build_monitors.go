@@ -131,3 +131,15 @@ func holderAbility(monitors []PeerView) HolderAbility {
 	}
 	return HolderCannotFailOver
 }
+
+// untrustedMajority reports whether untrusted accounts hold a majority of the votes.
+func untrustedMajority(s *snapshot.Snapshot) bool {
+	votes := 0
+	for i := range s.Rows {
+		if s.Rows[i].ServerLock.Forged() {
+			votes += s.Servers[i].Votes
+		}
+	}
+	t := s.Election.Tally
+	return s.Election.Role == election.Secondary && t.Mode != election.None && votes >= t.Needed
+}

@@ -84,31 +84,6 @@ func addBrokenPaths(v *View, daemons []daemon, servers []topology.Server) {
 	}
 }
 
-// followsFromSilence reports whether a silent server causes a blocker.
-func followsFromSilence(b readiness.Blocker) bool {
-	return b.Code == codeNoQuorum || slices.Contains(report.Lookup(codeDown).Explains, b.Code)
-}
-
-// blamePaths corrects those blockers if another monitor reaches every silent server. The secondaries show them too, and may reach
-// those servers themselves.
-func blamePaths(v *View) {
-	var silent []string
-	for i := range v.Servers {
-		switch s := &v.Servers[i]; {
-		case s.outOfReach():
-			silent = append(silent, s.Name)
-		case s.silent():
-			return
-		}
-	}
-	for i := range v.Readiness.Blockers {
-		if b := &v.Readiness.Blockers[i]; silent != nil && v.Primary != nil && followsFromSilence(*b) {
-			b.Text = "as " + v.Monitor.Name + " sees it, " + b.Text
-			b.Remedy = "repair the network between the host of " + v.Monitor.Name + " and " + human.List(silent, "and")
-		}
-	}
-}
-
 // strandedPorts says which daemons would have no primary if server to were promoted; the zero value for none.
 func strandedPorts(daemons []daemon, servers []topology.Server, to int) topology.Fault {
 	var cut brokenPaths

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -17,7 +18,7 @@ func completeRemedies(v *View, a act.Adviser, findings []snapshot.Fault) {
 	for i, f := range v.Faults {
 		remedy, offered := a.Advise(withCases(v, f, findings))
 		if offered && !report.Lookup(f.Code).IsCommand(remedy, f.Server) { // a diagnosis says where to run a single command
-			remedy += v.where()
+			remedy += view.Where(v)
 		}
 		v.Faults[i].Remedy = remedy
 	}
@@ -29,9 +30,9 @@ func completeRemedies(v *View, a act.Adviser, findings []snapshot.Fault) {
 		v.Readiness.Blockers[i].Remedy, _ = a.Advise(problem)
 	}
 	for i := range v.Servers {
-		if s := &v.Servers[i]; !v.Operations.AutoRejoin && v.Primary != nil && !v.isPrimary(s) && s.detached() {
+		if s := &v.Servers[i]; !v.Operations.AutoRejoin && v.Primary != nil && !view.IsPrimary(v, s) && view.Detached(s) {
 			if remedy, offered := a.Advise(snapshot.Fault{Code: snapshot.CodeNotJoined, Server: s.Name}); !offered {
-				s.insteadOfRejoin = remedy
+				view.FactsOfServer(s).InsteadOfRejoin = remedy
 			}
 		}
 	}
@@ -42,20 +43,20 @@ func awaitsFailover(v *View) bool { return v.Operations.Failed && v.Holder != Ho
 
 // withCases returns a problem with the circumstances that its check and the view know.
 func withCases(v *View, f FaultView, findings []snapshot.Fault) snapshot.Fault {
-	problem := f.finding()
+	problem := findingOf(f)
 	if i := slices.IndexFunc(findings, func(found snapshot.Fault) bool { return faultView(found) == f }); i >= 0 {
 		problem = findings[i]
 	}
 	if takesCommands(v) {
 		problem.Case |= report.Commandable
 	}
-	if v.needsRebuild(f.Server) {
+	if view.NeedsRebuild(v, f.Server) {
 		problem.Case |= report.DataFault
 	}
 	return problem
 }
 
-func (f FaultView) finding() snapshot.Fault {
+func findingOf(f FaultView) snapshot.Fault {
 	return snapshot.Fault{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy}
 }
 
@@ -66,16 +67,6 @@ func faultView(f snapshot.Fault) FaultView {
 // takesCommands reports whether there is a primary monitor that can run operations.
 func takesCommands(v *View) bool {
 	return slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Primary && p.Operates })
-}
-
-// unlessRestored qualifies a remedy that leads to a failover. An operator may have removed the primary's transactions on purpose.
-func unlessRestored(v *View, remedy string) string {
-	primary := v.outdated()
-	if primary == "" {
-		return remedy
-	}
-	return fmt.Sprintf("if you have restored %s to an earlier time, run lockstepctl recover %[1]s --config FILE --force, "+
-		"because a failover brings the later transactions back; only otherwise, %s", primary, remedy)
 }
 
 // placeGrants says where the statements belong that give the monitor's account what it

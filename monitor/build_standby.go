@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -17,7 +18,7 @@ func (b *viewBuilder) addStandby(v *View, s *snapshot.Snapshot) {
 		return
 	}
 	promote := "to promote the standby, run lockstepctl recover " + human.ShellWord(standby.Server) + " --config FILE"
-	v.Standby, v.deadline = new(StandbyView(standby)), s.Now+s.Timing.Lease
+	v.Standby, view.FactsOf(v).Deadline = new(StandbyView(standby)), s.Now+s.Timing.Lease
 	v.Reason = fmt.Sprintf("the cluster is a standby of %s", standby.Source)
 	v.Readiness = readiness.Blocked(readiness.Blocker{Code: readiness.CodeNoPrimary, Text: v.Reason + ", and does not fail over", Remedy: promote})
 	v.Operations.Next, v.Operations.Why, v.Operations.Failed, v.Operations.Pending = "", "", false, ""

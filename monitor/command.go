@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -158,7 +159,7 @@ func notExecuted(cause error) error { return fmt.Errorf("the command was not exe
 
 // Operations returns the operations of this monitor, the newest first. The records belong to the caller.
 func (m *Monitor) Operations() []operation.Record {
-	return cloneEach(m.runner.Records(), unshareRecord)
+	return view.CloneEach(m.runner.Records(), unshareRecord)
 }
 
 // Operation returns the operation of this monitor that has an ID. To wait for its end, use WaitOperation.

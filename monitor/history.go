@@ -6,13 +6,14 @@ import (
 
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/history"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // History returns the last operations of all monitors of the cluster, newest first. Those of other monitors appear
 // a few seconds after they have ended. To react once to each operation, use Operations.
 func (m *Monitor) History() []operation.Record {
-	return cloneEach(m.runner.Shared.With(m.runner.Records()), unshareRecord)
+	return view.CloneEach(m.runner.Shared.With(m.runner.Records()), unshareRecord)
 }
 
 // ReadHistory reads the history from the servers without running a monitor. It fails if no server can be read.

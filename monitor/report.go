@@ -1,9 +1,7 @@
 package monitor
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -15,10 +13,9 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
-
-var errNoLeader = errors.New("it does not see which monitor holds the majority of the locks")
 
 // reports sends the report of a primary monitor, and reads that report in a secondary. A tick waits for neither.
 type reports struct {
@@ -59,16 +56,16 @@ func (r *reports) exchange(ctx context.Context, fleet *executor.Fleet, s *snapsh
 	r.tenure = r.tenure.after(at >= 0, leader, s.Now)
 	if x.Leads {
 		r.inbox.Forget()
-		own := ownReport(v)
+		own := view.OwnReport(v)
 		own.Pause = r.store.Pause.PostponedVersion()
 		x.Own = r.outbox.Update(own, s.Now, max(len(v.Monitors), 1+peerCount(r.rosters)))
 	} else {
 		r.outbox = report.Outbox{}
-		v.received.report, v.received.err = r.receive(ctx, fleet, s, x.Channel, v.holderName())
-		v.received.until, x.Known = s.Now+s.Timing.WaitTimeout, r.inbox.Known()
-		v.received.recent = r.tenure.recent(s.Now, s.Timing)
-		if v.received.report != nil {
-			r.expectState(v.received.report, &v.Operations)
+		view.FactsOf(v).Received.Report, view.FactsOf(v).Received.Err = r.receive(ctx, fleet, s, x.Channel, view.HolderName(v))
+		view.FactsOf(v).Received.Until, x.Known = s.Now+s.Timing.WaitTimeout, r.inbox.Known()
+		view.FactsOf(v).Received.Recent = r.tenure.recent(s.Now, s.Timing)
+		if view.FactsOf(v).Received.Report != nil {
+			r.expectState(view.FactsOf(v).Received.Report, &v.Operations)
 		}
 	}
 	fleet.SetReport(x)
@@ -88,7 +85,7 @@ func (r *reports) receive(
 		r.inbox.Forget()
 		switch {
 		case !r.tenure.held:
-			return nil, errNoLeader
+			return nil, view.ErrNoLeader
 		case discovering(r.rosters):
 			return nil, report.ErrUnread
 		}
@@ -127,45 +124,4 @@ func (r *reports) nextSource(s *snapshot.Snapshot, sources []report.Source) repo
 	r.reads++
 	offset := int(s.Rows[s.Index(sources[0].Server)].Session & 0xffff)
 	return sources[(r.reads+offset)%len(sources)]
-}
-
-// ownReport is what a primary monitor with this view tells the others.
-func ownReport(v *View) report.Report {
-	o := &v.Operations
-	r := report.Report{Joining: o.Joining, Leader: report.Leader(v.leader)}
-	if v.Primary != nil {
-		r.Primary = v.Primary.Name
-	}
-	var explained []FaultView
-	if v.critical() && !v.switchingOver() {
-		var d Diagnosis
-		d, explained = diagnoser{v}.outageCause()
-		r.Outage = report.Outage{Problem: report.Problem{Code: d.Code, Server: d.Server, Text: d.Happened, Remedy: d.Action},
-			Means: d.Means, Command: d.Command, Passes: d.passes, Failed: o.Failed, Pending: o.Pending}
-	}
-	if run := o.Running; run != nil {
-		r.Running = report.Running{ID: run.ID, Kind: string(run.Kind), From: run.From, To: run.To,
-			Step: run.Step, Detail: run.Detail, Remedy: run.Remedy}
-	}
-	rank := func(f FaultView) int {
-		return slices.Index([]bool{slices.Contains(explained, f), f.blocksWritesOn(r.Primary),
-			f.effect() == report.KeepsOut, true}, true)
-	}
-	for _, f := range slices.SortedStableFunc(slices.Values(v.Faults), func(a, b FaultView) int { return cmp.Compare(rank(a), rank(b)) }) {
-		r.Faults = append(r.Faults,
-			report.Problem{Code: f.Code, Server: f.Server, Text: f.Text, Remedy: f.Remedy, Explained: slices.Contains(explained, f)})
-	}
-	for _, b := range v.Readiness.Blockers {
-		if report.Is(b.Code, report.Local) {
-			continue
-		}
-		r.Blockers = append(r.Blockers, report.Problem{Code: b.Code, Server: b.Server, Text: b.Text, Remedy: b.Remedy})
-	}
-	for _, b := range o.Rebuilding {
-		if b.Running { // without Text, which is the output of another program
-			r.Rebuilds = append(r.Rebuilds,
-				report.Rebuild{Server: b.Server, Step: b.Step, Doing: b.Doing, Percent: b.Percent, ElapsedMS: b.ElapsedMS})
-		}
-	}
-	return r
 }

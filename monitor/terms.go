@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
-	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -68,14 +68,14 @@ func (in *inbox) pause(ctx context.Context, c Command, t store.Terms) (Reply, er
 	state := in.store.State()
 	was := state.PauseTerms
 	if state.Paused && !was.Limited() && t.Limited() && !c.Force {
-		return Reply{}, refuseLimit(c, "paused", failover.PausedText+in.termsView(was).Suffix())
+		return Reply{}, refuseLimit(c, "paused", report.PausedText+in.termsView(was).Suffix())
 	}
 	if c.DryRun {
 		return preview("automatic operations would be paused"), nil
 	}
 	in.store.Pause.Begin(t)
 	return in.noteSetting(operation.Record{Kind: operation.Kind(ActPause), RequestedBy: requester(ctx)},
-		failover.PausedText, was, state.PauseTerms), nil
+		report.PausedText, was, state.PauseTerms), nil
 }
 
 // resumeOnRequest also hands back a primary that an operator has set read-only. The time limit of a pause does not.

@@ -3,25 +3,7 @@ package monitor
 import (
 	"slices"
 	"sync"
-	"time"
 )
-
-// DrainTime is how long a session may begin new work once a switchover holds new clients. Transactions and statements that are
-// running then may finish, within Policy.SwitchoverTimeout and at most 3 s. A write or a commit that is executing gets at most 10 s.
-const DrainTime = time.Second
-
-// Traffic is the state of something that sends clients to the servers of a view.
-type Traffic struct {
-	// Unused is true while it has no way to get clients, so that nothing waits for it.
-	Unused bool
-	// Drained is the server of View.Drain once it has followed the Hold, and "" otherwise.
-	Drained string
-	Ports   []PortView
-	// Connections counts its connections by the name of the server.
-	Connections map[string]int
-	// Faults are added to those of the view.
-	Faults []FaultView
-}
 
 // Attach makes the switchovers of all monitors wait for something that follows this monitor's view, and adds its
 // connections to that view. Each tick calls traffic, which must not block.

@@ -15,7 +15,7 @@ import (
 // View.ValidForMS. When the monitor stops, the last view has neither a primary nor a role. To deliver that view,
 // Watch waits for Run if both contexts have ended.
 func (m *Monitor) Watch(ctx context.Context, fn func(View)) {
-	changed, stop := m.view.subscribe()
+	changed, stop := m.view.Subscribe()
 	defer stop()
 	deliver := func() { fn(task.ResultOnOwnStack(ctx, m.View)) }
 	deliver()
@@ -40,7 +40,7 @@ func (m *Monitor) Watch(ctx context.Context, fn func(View)) {
 // WaitPrimary returns the server to write to, as soon as there is one. If ctx ends first, the error wraps ctx.Err()
 // and says why there is no primary, such as a wrong password. Once Run has returned, the error is ErrStopped.
 func (m *Monitor) WaitPrimary(ctx context.Context) (Endpoint, error) {
-	changed, stop := m.view.subscribe()
+	changed, stop := m.view.Subscribe()
 	defer stop()
 	var why string
 	for {

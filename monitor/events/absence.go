@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
-	"github.com/lockstep-ha/lockstep/monitor"
-	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -38,15 +38,15 @@ type absence struct {
 }
 
 // overdue reports whether a server's grace has ended. Repeated announcements do not prolong it.
-func (a *absence) overdue(s monitor.ServerView, now time.Time) bool {
+func (a *absence) overdue(s view.ServerView, now time.Time) bool {
 	if s.Restarting {
-		return now.Sub(a.since) >= store.RestartGrace
+		return now.Sub(a.since) >= report.RestartGrace
 	}
 	return now.Sub(a.since) >= absenceGrace
 }
 
 // absence reports a server that stays away beyond its grace, and its return. A primary that is not replaced is an outage instead.
-func (b *batch) absence(s monitor.ServerView, tell func(name, reason string)) {
+func (b *batch) absence(s view.ServerView, tell func(name, reason string)) {
 	v, a := &b.v, &b.d.servers[s.Name].absence
 	switch {
 	case has(s, topology.LabelRunning):
@@ -70,7 +70,7 @@ func (b *batch) absence(s monitor.ServerView, tell func(name, reason string)) {
 }
 
 // endAbsence reports the return of a server whose absence this monitor has reported, or a former primary monitor may have.
-func (b *batch) endAbsence(s monitor.ServerView, a *absence) {
+func (b *batch) endAbsence(s view.ServerView, a *absence) {
 	v := &b.v
 	tellReturn := func(code string) {
 		b.add(ReplicaReturned, func(e *Event) {
@@ -90,12 +90,12 @@ func (b *batch) endAbsence(s monitor.ServerView, a *absence) {
 	*a = next
 }
 
-func ledByAnother(v *monitor.View) bool {
-	return !v.Monitor.Primary && slices.ContainsFunc(v.Monitors, func(peer monitor.PeerView) bool { return peer.Primary })
+func ledByAnother(v *view.View) bool {
+	return !v.Monitor.Primary && slices.ContainsFunc(v.Monitors, func(peer view.PeerView) bool { return peer.Primary })
 }
 
 // failoverOutlook says whether the cluster would survive the failure of its primary.
-func failoverOutlook(v *monitor.View) string {
+func failoverOutlook(v *view.View) string {
 	if v.Readiness.Ready {
 		return "An automatic failover is possible."
 	}

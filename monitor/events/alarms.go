@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -33,11 +33,11 @@ const (
 // have seen the cluster differently, or stopped while it held the alarm back. A monitor that takes over therefore repeats its alarms once.
 type alarm struct{ raised, raisedAsPrimary bool }
 
-func (a *alarm) due(v *monitor.View) bool {
+func (a *alarm) due(v *view.View) bool {
 	return !a.raised || v.Monitor.Primary && !a.raisedAsPrimary
 }
 
-func (a *alarm) raise(v *monitor.View) { a.raised, a.raisedAsPrimary = true, v.Monitor.Primary }
+func (a *alarm) raise(v *view.View) { a.raised, a.raisedAsPrimary = true, v.Monitor.Primary }
 
 // serverAlarms is what is remembered of one server.
 type serverAlarms struct {
@@ -58,20 +58,20 @@ type serverAlarms struct {
 	excusedUntil time.Time
 }
 
-func has(s monitor.ServerView, label string) bool { return slices.Contains(s.State, label) }
+func has(s view.ServerView, label string) bool { return slices.Contains(s.State, label) }
 
 // workedOn reports whether an operator or an operation may stop a server.
-func workedOn(v *monitor.View, s monitor.ServerView) bool {
-	failed := hasFault(v.Faults, monitor.FaultView{Code: codeRebuildUnfinished, Server: s.Name})
+func workedOn(v *view.View, s view.ServerView) bool {
+	failed := hasFault(v.Faults, view.FaultView{Code: codeRebuildUnfinished, Server: s.Name})
 	return has(s, topology.LabelMaintenance) || slices.Contains(v.Operations.Joining, s.Name) || has(s, topology.LabelRebuilding) && !failed
 }
 
-func isDown(v *monitor.View, name string) bool {
-	return slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == name && has(s, topology.LabelDown) })
+func isDown(v *view.View, name string) bool {
+	return slices.ContainsFunc(v.Servers, func(s view.ServerView) bool { return s.Name == name && has(s, topology.LabelDown) })
 }
 
-func isRestarting(v *monitor.View, name string) bool {
-	return slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == name && s.Restarting })
+func isRestarting(v *view.View, name string) bool {
+	return slices.ContainsFunc(v.Servers, func(s view.ServerView) bool { return s.Name == name && s.Restarting })
 }
 
 // noteExcuses finds out what is being worked on.
@@ -111,9 +111,9 @@ func (b *batch) noteExcuses() {
 }
 
 // mayBeRepaired reports whether a server looks as it does after a harmless errant transaction.
-func mayBeRepaired(v *monitor.View, s monitor.ServerView) bool {
-	return hasFault(v.Faults, monitor.FaultView{Code: codeErrant, Server: s.Name}) ||
-		slices.ContainsFunc(s.Replication, func(r monitor.ReplicationView) bool { return r.SQLError != "" })
+func mayBeRepaired(v *view.View, s view.ServerView) bool {
+	return hasFault(v.Faults, view.FaultView{Code: codeErrant, Server: s.Name}) ||
+		slices.ContainsFunc(s.Replication, func(r view.ReplicationView) bool { return r.SQLError != "" })
 }
 
 // retriedByStopHook reports whether a stop hook has repeated a switchover that has failed, or else whether it still may.
@@ -128,7 +128,7 @@ func (b *batch) retriedByStopHook(r operation.Record) (did, may bool) {
 }
 
 // retriesRejoin reports whether the work on a server only repeats a rejoin that has failed, which can go on for ever.
-func (b *batch) retriesRejoin(s monitor.ServerView) bool {
+func (b *batch) retriesRejoin(s view.ServerView) bool {
 	ops := slices.DeleteFunc(slices.Clone(b.ops), func(r operation.Record) bool { return r.To != s.Name })
 	return len(ops) > 1 && ops[0].Kind == operation.Rejoin && ops[0].Outcome == operation.Running && ops[1].Kind == operation.Rejoin &&
 		(ops[1].Outcome == operation.Failed || ops[1].Outcome == operation.Undone) && !has(s, topology.LabelMaintenance)
@@ -149,7 +149,7 @@ func (b *batch) excused(server, fault string) bool {
 }
 
 // reachability tells when a server stops responding, and when it responds again.
-func (b *batch) reachability(s monitor.ServerView, tell func(name, reason string)) {
+func (b *batch) reachability(s view.ServerView, tell func(name, reason string)) {
 	a := b.d.servers[s.Name]
 	replicaDown := func() {
 		tell(ReplicaDown, s.Name+" does not answer: "+cmp.Or(s.Detail, s.Evidence))
@@ -188,7 +188,7 @@ func (b *batch) justReplaced(server string) bool {
 }
 
 // replication tells when a server that answers stops to replicate, and when it replicates again.
-func (b *batch) replication(s monitor.ServerView, tell func(name, reason string)) {
+func (b *batch) replication(s view.ServerView, tell func(name, reason string)) {
 	switch a := b.d.servers[s.Name]; {
 	case has(s, topology.LabelReplica):
 		if a.stopped {

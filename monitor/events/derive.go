@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -16,7 +16,7 @@ import (
 // begins with a cluster of which nothing is known. It is for one goroutine.
 type Deriver struct {
 	begun bool
-	last  monitor.View
+	last  view.View
 	// primary is the server that was offered last.
 	primary string
 	// lost is true if primary_lost has been raised since. plannedAt is the last view of a switchover under way.
@@ -39,14 +39,14 @@ type Deriver struct {
 
 // Next returns what has happened since the view before. Views before the first tick
 // say nothing.
-func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
+func (d *Deriver) Next(v view.View, ops []operation.Record) []Event {
 	if !d.begun && v.Tick == 0 {
 		return nil
 	}
 	if !d.begun {
 		d.begun, d.ops = true, map[string]string{}
 		d.run = time.Now().UTC().Format("20060102T150405.000")
-		d.last = monitor.View{Servers: v.Servers} // as found: no news
+		d.last = view.View{Servers: v.Servers} // as found: no news
 		if !v.Alarm.Open {
 			d.last.Alarm = v.Alarm
 		}
@@ -71,7 +71,7 @@ func (d *Deriver) Next(v monitor.View, ops []operation.Record) []Event {
 }
 
 // timeOf is the time at which a view was read. If the monitor stands still, only the ages of its probes advance.
-func (d *Deriver) timeOf(v monitor.View) time.Time {
+func (d *Deriver) timeOf(v view.View) time.Time {
 	var age int64
 	for _, s := range v.Servers {
 		age = max(age, s.ProbeAgeMS)
@@ -85,7 +85,7 @@ func (d *Deriver) timeOf(v monitor.View) time.Time {
 // batch collects the events of one view.
 type batch struct {
 	d   *Deriver
-	v   monitor.View
+	v   view.View
 	ops []operation.Record
 	now time.Time
 	// formerPrimary is the server that was offered last before this view.
@@ -161,7 +161,7 @@ func (b *batch) planned() bool {
 	if v.Drain != nil || (run != nil && run.Kind == operation.Switchover && v.Monitor.Primary) {
 		d.plannedAt = v.TakenAt
 	}
-	answers := slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool {
+	answers := slices.ContainsFunc(v.Servers, func(s view.ServerView) bool {
 		return s.Name == d.primary && s.ReadOnly != nil && s.ProbeAgeMS < timing.IntervalMS+timing.TimeoutMS
 	})
 	return answers && !d.plannedAt.IsZero() && v.TakenAt.Sub(d.plannedAt).Abs().Milliseconds() < timing.IntervalMS
@@ -213,7 +213,7 @@ func (b *batch) operations(beginnings bool) {
 
 func (b *batch) servers() {
 	for _, s := range b.v.Servers {
-		i := slices.IndexFunc(b.d.last.Servers, func(o monitor.ServerView) bool { return o.Name == s.Name })
+		i := slices.IndexFunc(b.d.last.Servers, func(o view.ServerView) bool { return o.Name == s.Name })
 		if i < 0 {
 			continue
 		}

@@ -31,7 +31,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // Names of events. Those of operations are the kind, with _started, _done or _failed.
@@ -113,7 +113,7 @@ type Event struct {
 	// Package publish shortens it to LOCKSTEP_SUMMARY.
 	Summary string `json:"-"`
 	// Primary is the primary that is offered after the event, nil for none.
-	Primary *monitor.Endpoint `json:"primary"`
+	Primary *view.Endpoint `json:"primary"`
 	// Missed is how many events before this one were dropped, since the hook was too
 	// slow for them.
 	Missed int `json:"missed"`

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
-	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-func hasFault(list []monitor.FaultView, f monitor.FaultView) bool {
-	return slices.ContainsFunc(list, func(o monitor.FaultView) bool { return o.Code == f.Code && o.Server == f.Server })
+func hasFault(list []view.FaultView, f view.FaultView) bool {
+	return slices.ContainsFunc(list, func(o view.FaultView) bool { return o.Code == f.Code && o.Server == f.Server })
 }
 
 // codeTooFewServers is the fault of a monitor that cannot be the primary monitor.
@@ -20,11 +20,11 @@ const codeTooFewServers = "too_few_servers"
 // faultAlarm is what is remembered of a fault with one code and server.
 type faultAlarm struct {
 	alarm
-	fault monitor.FaultView
+	fault view.FaultView
 	since time.Time
 }
 
-func indexOfFault(list []faultAlarm, f monitor.FaultView) int {
+func indexOfFault(list []faultAlarm, f view.FaultView) int {
 	return slices.IndexFunc(list, func(a faultAlarm) bool { return a.fault.Code == f.Code && a.fault.Server == f.Server })
 }
 
@@ -53,7 +53,7 @@ func (b *batch) faults() {
 	b.d.faults = kept
 }
 
-func (b *batch) raiseFault(f monitor.FaultView) faultAlarm {
+func (b *batch) raiseFault(f view.FaultView) faultAlarm {
 	a := faultAlarm{since: b.now}
 	if i := indexOfFault(b.d.faults, f); i >= 0 {
 		a = b.d.faults[i]
@@ -72,21 +72,21 @@ func (b *batch) raiseFault(f monitor.FaultView) faultAlarm {
 }
 
 // mayPass reports whether a fault is likely to end by itself: a rejoin may start a channel, and a restart disturbs other servers too.
-func (b *batch) mayPass(f monitor.FaultView) bool {
+func (b *batch) mayPass(f view.FaultView) bool {
 	if b.d.outage.raised || report.Is(f.Code, report.NeverPlanned) {
 		return false
 	}
-	restarting := slices.ContainsFunc(b.v.Servers, func(s monitor.ServerView) bool { return s.Restarting })
+	restarting := slices.ContainsFunc(b.v.Servers, func(s view.ServerView) bool { return s.Restarting })
 	return restarting || report.Is(f.Code, report.MayPass)
 }
 
 // restatesNotJoined reports whether a fault says only that threads are stopped, while another says why they stay so.
-func restatesNotJoined(v *monitor.View, f monitor.FaultView) bool {
-	if f.Code != topology.CodeNotReplicating || !hasFault(v.Faults, monitor.FaultView{Code: snapshot.CodeNotJoined, Server: f.Server}) {
+func restatesNotJoined(v *view.View, f view.FaultView) bool {
+	if f.Code != topology.CodeNotReplicating || !hasFault(v.Faults, view.FaultView{Code: snapshot.CodeNotJoined, Server: f.Server}) {
 		return false
 	}
-	failed := func(r monitor.ReplicationView) bool { return r.IOError+r.SQLError != "" }
-	return !slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool {
+	failed := func(r view.ReplicationView) bool { return r.IOError+r.SQLError != "" }
+	return !slices.ContainsFunc(v.Servers, func(s view.ServerView) bool {
 		return s.Name == f.Server && slices.ContainsFunc(s.Replication, failed)
 	})
 }

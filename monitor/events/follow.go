@@ -4,15 +4,15 @@ import (
 	"context"
 
 	"github.com/lockstep-ha/lockstep/internal/util/task"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 // Source is a monitor. Its Watch returns only when ctx has ended or the monitor has stopped.
 type Source interface {
-	View() monitor.View
-	Watch(ctx context.Context, fn func(monitor.View))
+	View() view.View
+	Watch(ctx context.Context, fn func(view.View))
 	Operations() []operation.Record
 }
 
@@ -25,7 +25,7 @@ func Follow(ctx context.Context, src Source, fn func(Event)) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var d Deriver
-	viewloop.Run(ctx, stopping{src, stop}, func(v monitor.View) {
+	viewloop.Run(ctx, stopping{src, stop}, func(v view.View) {
 		for _, e := range task.ResultOnOwnStack(ctx, func() []Event { return d.Next(v, src.Operations()) }) {
 			fn(e)
 		}
@@ -39,7 +39,7 @@ type stopping struct {
 }
 
 // Watch implements Source.
-func (s stopping) Watch(ctx context.Context, fn func(monitor.View)) {
+func (s stopping) Watch(ctx context.Context, fn func(view.View)) {
 	defer s.stop()
 	s.Source.Watch(ctx, fn)
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // pastOutageWait leaves time for the alarm of a problem that an outage has left behind.
@@ -31,10 +31,10 @@ func (b *batch) incident() {
 		})
 		*past = pastOutage{}
 	case past.text == "":
-	case b.v.Health == monitor.HealthOK && !m.Open:
+	case b.v.Health == view.HealthOK && !m.Open:
 		b.notify(AllClear, "Resolved: "+past.summary, "The cluster is healthy again.\n\n"+past.text)
 		*past = pastOutage{}
-	case b.v.Health == monitor.HealthWarning && !past.raised && b.now.Sub(past.endedAt) >= pastOutageWait:
+	case b.v.Health == view.HealthWarning && !past.raised && b.now.Sub(past.endedAt) >= pastOutageWait:
 		b.notify(Alarm, "Needs attention after an outage: "+past.summary,
 			"The cluster has had an outage, and is not healthy.\n\n"+past.text+" Run lockstepctl explain")
 		past.raised = true

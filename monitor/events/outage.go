@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -29,7 +29,7 @@ func (b *batch) outage() {
 	case !lacks:
 		b.endOutage()
 		*o = outageAlarm{}
-	case v.Primary == nil && v.Health == monitor.HealthWarning: // a switchover that goes to plan
+	case v.Primary == nil && v.Health == view.HealthWarning: // a switchover that goes to plan
 	default:
 		o.since = cmp.Or(o.since, b.now)
 		o.fromStart, o.paused = b.d.primary == "", o.paused || v.Operations.Paused != ""
@@ -48,7 +48,7 @@ func (b *batch) outage() {
 
 // mayBeFailedPrimary reports whether a server is the primary and is down. After a reboot of all hosts, no monitor has seen
 // that. The first to gain the majority then finds a read-only server without a source, which no operation is promoting.
-func (b *batch) mayBeFailedPrimary(s monitor.ServerView) bool {
+func (b *batch) mayBeFailedPrimary(s view.ServerView) bool {
 	if b.d.primary != "" {
 		return s.Name == b.d.primary && isDown(&b.v, s.Name)
 	}
@@ -80,12 +80,12 @@ func (b *batch) endOutage() {
 // restartedSince tells a server that was down from one that this monitor could not reach. noticedAt can be a probe late.
 func (b *batch) restartedSince(server string, noticedAt time.Time) bool {
 	t := b.v.Monitor.Timing
-	return slices.ContainsFunc(b.v.Servers, func(s monitor.ServerView) bool {
+	return slices.ContainsFunc(b.v.Servers, func(s view.ServerView) bool {
 		return s.Name == server && s.UptimeMS != nil && *s.UptimeMS <= b.now.Sub(noticedAt).Milliseconds()+t.IntervalMS+t.TimeoutMS
 	})
 }
 
-func outageText(v *monitor.View) string {
+func outageText(v *view.View) string {
 	if v.Outage != nil {
 		return v.Outage.Text
 	}
@@ -94,15 +94,15 @@ func outageText(v *monitor.View) string {
 
 // patience is how long an outage may last before it is an alarm of its own. There is nothing to wait for if a
 // switchover is critical, or if no failover may start.
-func patience(v *monitor.View) time.Duration {
+func patience(v *view.View) time.Duration {
 	t, o := v.Monitor.Timing, &v.Operations
-	if v.Drain != nil || o.Failed && o.Running == nil && (o.Paused != "" || o.Blocked != "" || v.Holder == monitor.HolderCannotFailOver) {
+	if v.Drain != nil || o.Failed && o.Running == nil && (o.Paused != "" || o.Blocked != "" || v.Holder == view.HolderCannotFailOver) {
 		return time.Duration(t.IntervalMS) * time.Millisecond
 	}
 	return takeoverTime(t)
 }
 
 // takeoverTime is how long another monitor needs to take over and replace a silent primary.
-func takeoverTime(t monitor.TimingView) time.Duration {
+func takeoverTime(t view.TimingView) time.Duration {
 	return report.TakeoverTime(t.FailoverWorstMS, t.SilentAfterMS, t.SettleMS)
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 )
 
@@ -42,7 +42,7 @@ const (
 // entries. It leaves those of other clients alone, and logs an error.
 func Enlist(ctx context.Context, src Source, service *ConsulService, log zerolog.Logger, counters *Counters) {
 	e := newEnlister(src, service, log, counters)
-	viewloop.Run(ctx, src, func(v monitor.View) {
+	viewloop.Run(ctx, src, func(v view.View) {
 		if ctx.Err() == nil {
 			service.verified.refresh()
 			e.look(ctx, v)
@@ -84,7 +84,7 @@ func (e *enlister) id(cluster, server string) string {
 	return "lockstep-" + cluster + "-" + server + "-" + e.instance
 }
 
-func (e *enlister) look(ctx context.Context, v monitor.View) {
+func (e *enlister) look(ctx context.Context, v view.View) {
 	bounded, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()
 	if !may(v) {
@@ -120,7 +120,7 @@ func (e *enlister) look(ctx context.Context, v monitor.View) {
 }
 
 // withhold removes a primary that is not one any more from the agent.
-func (e *enlister) withhold(ctx context.Context, v monitor.View) error {
+func (e *enlister) withhold(ctx context.Context, v view.View) error {
 	lead := listing{}
 	if v.Primary != nil {
 		lead, _ = listingOf(TagPrimary, v.Primary.Address)
@@ -135,7 +135,7 @@ func (e *enlister) withhold(ctx context.Context, v monitor.View) error {
 
 // leave removes what this run has entered and another monitor answers for now.
 // Replicas stay for the next primary monitor.
-func (e *enlister) leave(ctx context.Context, v monitor.View) {
+func (e *enlister) leave(ctx context.Context, v view.View) {
 	if err := e.withhold(ctx, v); err != nil {
 		e.failed(v.Cluster, fmt.Errorf("withdraw: %w", err))
 		return
@@ -236,7 +236,7 @@ func (e *enlister) verify(ctx context.Context, cluster string) error {
 }
 
 // apply brings about the entries that are wanted, one step after the other.
-func (e *enlister) apply(ctx context.Context, v monitor.View, want map[string]listing) error {
+func (e *enlister) apply(ctx context.Context, v view.View, want map[string]listing) error {
 	seen, strange, err := e.service.catalog(ctx, v.Cluster)
 	if err != nil {
 		return fmt.Errorf("read the catalog: %w", err)
@@ -263,7 +263,9 @@ func (e *enlister) apply(ctx context.Context, v monitor.View, want map[string]li
 
 // yield removes the tag primary from all but the primary, and waits until the catalog
 // shows it nowhere else.
-func (e *enlister) yield(ctx context.Context, v monitor.View, want map[string]listing, seen []registered, local map[string]registered) ([]registered, error) {
+func (e *enlister) yield(
+	ctx context.Context, v view.View, want map[string]listing, seen []registered, local map[string]registered,
+) ([]registered, error) {
 	lead := primaryOf(want)
 	rival := func(r registered) bool { return r.tag == TagPrimary && !r.leads(lead) }
 	for id, r := range local {
@@ -296,7 +298,7 @@ func (e *enlister) yield(ctx context.Context, v monitor.View, want map[string]li
 }
 
 // enter registers what is lacking, the primary first, and keeps everything up.
-func (e *enlister) enter(ctx context.Context, v monitor.View, want map[string]listing, seen []registered, local map[string]registered) error {
+func (e *enlister) enter(ctx context.Context, v view.View, want map[string]listing, seen []registered, local map[string]registered) error {
 	lacking, down := false, false
 	// Another monitor had the turn in between, and may have removed it.
 	urge := e.taken || !e.urged && !e.unseen.IsZero() && time.Since(e.unseen) >= enlistPatience
@@ -346,7 +348,7 @@ func (e *enlister) enter(ctx context.Context, v monitor.View, want map[string]li
 }
 
 // tidy removes what else there is of the cluster.
-func (e *enlister) tidy(ctx context.Context, v monitor.View, want map[string]listing, seen []registered, local map[string]registered) error {
+func (e *enlister) tidy(ctx context.Context, v view.View, want map[string]listing, seen []registered, local map[string]registered) error {
 	for id, r := range local {
 		if _, ok := want[r.server]; ok && id == e.id(v.Cluster, r.server) {
 			continue
@@ -358,7 +360,7 @@ func (e *enlister) tidy(ctx context.Context, v monitor.View, want map[string]lis
 	return e.expel(ctx, v, seen, local, func(r registered) bool { return r.instance != e.instance })
 }
 
-func (e *enlister) register(ctx context.Context, v monitor.View, server string, l listing) error {
+func (e *enlister) register(ctx context.Context, v view.View, server string, l listing) error {
 	id := e.id(v.Cluster, server)
 	e.mine[id], e.touched, e.changed = l, true, true
 	return e.service.register(ctx, v.Cluster, id, l,
@@ -377,7 +379,9 @@ func (e *enlister) remove(ctx context.Context, local map[string]registered, id s
 }
 
 // expel removes entries that the agent does not have from the catalog.
-func (e *enlister) expel(ctx context.Context, v monitor.View, seen []registered, local map[string]registered, which func(registered) bool) error {
+func (e *enlister) expel(
+	ctx context.Context, v view.View, seen []registered, local map[string]registered, which func(registered) bool,
+) error {
 	for _, r := range seen {
 		if _, own := local[r.id]; own || !r.up || !which(r) {
 			continue

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -26,7 +26,7 @@ func (h hostgroup) has(status string) bool {
 
 // readersOf is the reader hostgroup for a view: the readable replicas, or else the primary. A replica that only
 // lags or is drained may finish its transactions. A server without a TCP address is left out.
-func readersOf(v monitor.View) hostgroup {
+func readersOf(v view.View) hostgroup {
 	out, fallback := hostgroup{}, online
 	for _, s := range v.Servers {
 		b, err := backendOf(s.Address)
@@ -40,7 +40,7 @@ func readersOf(v monitor.View) hostgroup {
 			out[b] = offlineSoft
 		}
 	}
-	offline := func(s monitor.ServerView) bool {
+	offline := func(s view.ServerView) bool {
 		return s.Name == v.Primary.Name && problemsOf(v, s).Has(replica.Offline)
 	}
 	if v.Primary != nil && !slices.ContainsFunc(v.Servers, offline) {
@@ -56,7 +56,7 @@ type departures map[backend]time.Time
 
 // soften adds the readers that planned work has just removed, as OFFLINE_SOFT: a server in maintenance, and one that
 // a switchover demotes or repoints. before is the last result.
-func (d *departures) soften(want, before hostgroup, v monitor.View, now time.Time) hostgroup {
+func (d *departures) soften(want, before hostgroup, v view.View, now time.Time) hostgroup {
 	next := departures{}
 	for _, s := range v.Servers {
 		b, err := backendOf(s.Address)

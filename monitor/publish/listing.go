@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // listing is where an entry leads, and under which tag.
@@ -31,7 +31,7 @@ func listingOf(tag, address string) (listing, error) {
 
 // listings are the entries that a view asks for, by server. A server whose address is
 // of no use is left out, and the error names it.
-func listings(v monitor.View) (map[string]listing, error) {
+func listings(v view.View) (map[string]listing, error) {
 	out := map[string]listing{}
 	var problems []error
 	add := func(tag, server, address string) {
@@ -53,7 +53,7 @@ func listings(v monitor.View) (map[string]listing, error) {
 	return out, errors.Join(problems...)
 }
 
-func problemsOf(v monitor.View, s monitor.ServerView) replica.Problems {
+func problemsOf(v view.View, s view.ServerView) replica.Problems {
 	return replica.Check(s.State, s.ProbeAgeMS, v.Monitor.Timing.LeaseMS).ForReaders(s.LastResort)
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 )
 
@@ -28,7 +28,7 @@ type Proxy interface {
 // readProxy is a Proxy that can route reads too.
 type readProxy interface {
 	// readers is where reads should go; nil if it is not configured to route them.
-	readers(v monitor.View) hostgroup
+	readers(v view.View) hostgroup
 	// route is Lead with the result of readers.
 	route(ctx context.Context, primary string, readers hostgroup) (changed bool, err error)
 }
@@ -54,7 +54,7 @@ func Drive(ctx context.Context, src Source, p Proxy, log zerolog.Logger, counter
 	}
 	unended := context.WithoutCancel(ctx)
 	d.release(unended, src) // a daemon that was killed has left its servers online
-	viewloop.Run(ctx, src, func(v monitor.View) {
+	viewloop.Run(ctx, src, func(v view.View) {
 		if ctx.Err() == nil {
 			d.look(unended, v)
 		}
@@ -66,7 +66,7 @@ func Drive(ctx context.Context, src Source, p Proxy, log zerolog.Logger, counter
 	d.look(unended, last)
 }
 
-func primaryAddress(v monitor.View) string {
+func primaryAddress(v view.View) string {
 	if v.Primary == nil {
 		return ""
 	}
@@ -89,19 +89,19 @@ type driver struct {
 	audit      audit
 }
 
-func (d *driver) traffic() monitor.Traffic {
+func (d *driver) traffic() view.Traffic {
 	_, drains := d.p.(drainer)
-	t := monitor.Traffic{Unused: !drains}
+	t := view.Traffic{Unused: !drains}
 	if server := d.drained.Load(); server != nil {
 		t.Drained = *server
 	}
 	if fault := d.audit.fault.Load(); fault != nil {
-		t.Faults = []monitor.FaultView{*fault}
+		t.Faults = []view.FaultView{*fault}
 	}
 	return t
 }
 
-func (d *driver) look(ctx context.Context, v monitor.View) {
+func (d *driver) look(ctx context.Context, v view.View) {
 	if d.drain(ctx, v) {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // drainer is a Proxy that can stop sending new work to the primary, and leave it the work that is under way. The next
@@ -31,7 +31,7 @@ type releaser interface {
 
 // attacher is a Source whose switchovers can wait for a proxy.
 type attacher interface {
-	Attach(traffic func() monitor.Traffic) (detach func())
+	Attach(traffic func() view.Traffic) (detach func())
 }
 
 // sessionDrainTime is the wait for sessions that may never end, such as those of a pool. It is short because HAProxy
@@ -45,7 +45,7 @@ const (
 )
 
 // drain follows the hold of a switchover, and reports whether there is one. A proxy that fails delays nothing.
-func (d *driver) drain(ctx context.Context, v monitor.View) bool {
+func (d *driver) drain(ctx context.Context, v view.View) bool {
 	p, drains := d.p.(drainer)
 	if !drains || v.Primary == nil || !v.Drain.Holds(v.Primary.Name) || d.wanted != v.Primary.Address {
 		d.drainBegan = time.Time{}
@@ -82,7 +82,7 @@ func (d *driver) release(ctx context.Context, src Source) {
 type drainAttempt func(ctx context.Context, waited time.Duration) (done bool, err error)
 
 // step makes one attempt of a drain, and reports whether the drain is over.
-func (d *driver) step(ctx context.Context, v monitor.View, attempt drainAttempt, began time.Time) bool {
+func (d *driver) step(ctx context.Context, v view.View, attempt drainAttempt, began time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, proxyTime)
 	defer cancel()
 	done, err := attempt(ctx, time.Since(began))
@@ -120,7 +120,7 @@ func hasSessions(stat, server string) bool {
 const drainMark = " [lockstep switchover]"
 
 func (p ProxySQL) drain(ctx context.Context, waited time.Duration) (done bool, err error) {
-	return p.empty(ctx, []int{p.Writer}, waited >= sessionDrainTime, waited >= monitor.DrainTime)
+	return p.empty(ctx, []int{p.Writer}, waited >= sessionDrainTime, waited >= view.DrainTime)
 }
 
 // release gives every session a second, after which ProxySQL has counted its transactions anew.
@@ -129,7 +129,7 @@ func (p ProxySQL) release(ctx context.Context, waited time.Duration) (done bool,
 	if p.Reader != nil {
 		groups = append(groups, *p.Reader)
 	}
-	return p.empty(ctx, groups, waited >= monitor.DrainTime, waited >= leaveTime)
+	return p.empty(ctx, groups, waited >= view.DrainTime, waited >= leaveTime)
 }
 
 // empty sets the online servers of hostgroups OFFLINE_SOFT: ProxySQL then holds new statements, and lets transactions finish.

@@ -13,7 +13,7 @@ import (
 	"github.com/jmoiron/sqlx"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -29,11 +29,11 @@ const (
 type audit struct {
 	at      time.Time
 	failing string
-	fault   atomic.Pointer[monitor.FaultView]
+	fault   atomic.Pointer[view.FaultView]
 }
 
 // checkSettings keeps the last finding while the settings cannot be read.
-func (d *driver) checkSettings(ctx context.Context, v monitor.View) {
+func (d *driver) checkSettings(ctx context.Context, v view.View) {
 	p, isProxySQL := d.p.(ProxySQL)
 	if !isProxySQL || v.Primary == nil || (!d.audit.at.IsZero() && time.Since(d.audit.at) < auditEvery) {
 		return
@@ -49,7 +49,7 @@ func (d *driver) checkSettings(ctx context.Context, v monitor.View) {
 		return
 	}
 	d.audit.failing = ""
-	mysql := slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Flavor == topology.MySQL.String() })
+	mysql := slices.ContainsFunc(v.Servers, func(s view.ServerView) bool { return s.Flavor == topology.MySQL.String() })
 	d.audit.fault.Store(unsafeFault(p.Address, v.Monitor.Name, settings.hazards(p.Writer, !mysql)))
 }
 
@@ -207,11 +207,11 @@ func (r queryRule) onlySelects() bool {
 }
 
 // unsafeFault is nil without hazards. It names the monitor, because others show the fault too and the address is usually local.
-func unsafeFault(address, monitorName string, hazards []hazard) *monitor.FaultView {
+func unsafeFault(address, monitorName string, hazards []hazard) *view.FaultView {
 	if len(hazards) == 0 {
 		return nil
 	}
-	return &monitor.FaultView{Code: "proxysql_unsafe",
+	return &view.FaultView{Code: "proxysql_unsafe",
 		Text:   fmt.Sprintf("ProxySQL at %s of monitor %s can %s", address, monitorName, dangers(hazards)),
 		Remedy: "in ProxySQL's admin interface: " + fixes(hazards)}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // ProxySQL is a hostgroup of a running ProxySQL that is to hold the primary of a
@@ -56,7 +56,7 @@ func (p ProxySQL) Lead(ctx context.Context, address string) (changed bool, err e
 }
 
 // readers implements readProxy.
-func (p ProxySQL) readers(v monitor.View) hostgroup {
+func (p ProxySQL) readers(v view.View) hostgroup {
 	if p.Reader == nil {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 )
 
@@ -27,7 +27,7 @@ type Entry struct {
 	// the newer.
 	Epoch uint64 `json:"epoch"`
 	// Primary is nil while no primary is offered.
-	Primary *monitor.Endpoint `json:"primary"`
+	Primary *view.Endpoint `json:"primary"`
 	// Monitor is the primary monitor that wrote it, Instance one run of it, Time when.
 	Monitor  string    `json:"monitor"`
 	Instance string    `json:"instance"`
@@ -79,7 +79,7 @@ const (
 // the entry of its successor.
 func Register(ctx context.Context, src Source, store Store, log zerolog.Logger, counters *Counters) {
 	r := registrar{instance: rand.Text(), src: src, store: store, teller: tellerOf(store.Name(), log, counters)}
-	viewloop.Run(ctx, src, func(v monitor.View) {
+	viewloop.Run(ctx, src, func(v view.View) {
 		if named, ok := store.(interface{ refresh() }); ok {
 			named.refresh()
 		}
@@ -108,10 +108,10 @@ var (
 )
 
 // may reports whether a view lets the monitor write.
-func may(v monitor.View) bool { return v.Monitor.Role == election.Primary && v.Monitor.Primary }
+func may(v view.View) bool { return v.Monitor.Role == election.Primary && v.Monitor.Primary }
 
 // withinLease bounds a write to the lease of the monitor's role.
-func withinLease(ctx context.Context, v monitor.View) (context.Context, context.CancelFunc) {
+func withinLease(ctx context.Context, v view.View) (context.Context, context.CancelFunc) {
 	left := time.Duration(v.Monitor.LeaseLeftMS) * time.Millisecond
 	if v.Monitor.Majority.Mode == election.None {
 		left = storeTime
@@ -119,14 +119,14 @@ func withinLease(ctx context.Context, v monitor.View) (context.Context, context.
 	return context.WithTimeout(ctx, min(left, storeTime))
 }
 
-func wish(v monitor.View) string {
+func wish(v view.View) string {
 	if v.Primary == nil {
 		return ""
 	}
 	return v.Primary.Name + " " + v.Primary.Address
 }
 
-func (r *registrar) look(ctx context.Context, v monitor.View) {
+func (r *registrar) look(ctx context.Context, v view.View) {
 	bounded, cancel := context.WithTimeout(ctx, storeTime)
 	defer cancel()
 	if !may(v) {
@@ -151,7 +151,7 @@ func (r *registrar) look(ctx context.Context, v monitor.View) {
 		return
 	}
 	r.worked(e.Cluster)
-	r.settled, r.at, r.wanted = true, began, wish(monitor.View{Primary: e.Primary})
+	r.settled, r.at, r.wanted = true, began, wish(view.View{Primary: e.Primary})
 	if written {
 		r.count(e.Cluster, "written")
 		r.log.Info().Str("event", "registry_written").Str("cluster", e.Cluster).Uint64("epoch", e.Epoch).Str("primary", r.wanted).
@@ -195,7 +195,8 @@ func (r *registrar) write(ctx context.Context) (written bool, e Entry, err error
 	if n, err := strconv.ParseUint(epoch, 10, 64); err == nil {
 		r.epoch = max(r.epoch, n)
 	}
-	if readable && version != 0 && version == r.version && was.Instance == r.instance && wish(monitor.View{Primary: was.Primary}) == wish(v) && was.Cluster == cluster {
+	if readable && version != 0 && version == r.version && was.Instance == r.instance && wish(view.View{Primary: was.Primary}) == wish(v) &&
+		was.Cluster == cluster {
 		kept, err := r.store.Keep(ctx, cluster)
 		if err != nil {
 			return false, was, fmt.Errorf("keep: %w", err)

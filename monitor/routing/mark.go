@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
@@ -43,7 +43,7 @@ func (c *conn) betweenWork() bool {
 func (s *state) awaitsMarks() bool { return s.draining && s.primaryAt >= 0 }
 
 // graceOver reports whether sessions that cannot move to the next primary have had their time to finish.
-func (s *state) graceOver() bool { return s.draining && Now()-s.heldSince >= monitor.DrainTime }
+func (s *state) graceOver() bool { return s.draining && Now()-s.heldSince >= view.DrainTime }
 
 // sweep unmarks the kept sessions that the application is not using.
 func (r *Router) sweep() {

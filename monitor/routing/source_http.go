@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -127,7 +127,7 @@ func (s *httpSource) Watch(ctx context.Context, publish func(View)) {
 func (s *httpSource) ask(ctx context.Context, memory *freshness) (View, bool) {
 	first := int(s.at.Load())
 	var best struct {
-		view    monitor.View
+		view    view.View
 		at      time.Duration
 		url     int
 		servers int
@@ -164,7 +164,7 @@ func (s *httpSource) ask(ctx context.Context, memory *freshness) (View, bool) {
 }
 
 // answering counts the servers that a monitor reaches.
-func answering(v monitor.View) (n int) {
+func answering(v view.View) (n int) {
 	for _, s := range v.Servers {
 		if s.Evidence == topology.Answered.String() {
 			n++
@@ -177,7 +177,7 @@ func (s *httpSource) path(base string) string {
 	return base + "/v1/clusters/" + url.PathEscape(s.cfg.Cluster)
 }
 
-func (s *httpSource) get(ctx context.Context, base string) (v monitor.View, err error) {
+func (s *httpSource) get(ctx context.Context, base string) (v view.View, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	where := s.path(base)

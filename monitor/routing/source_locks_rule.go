@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
-	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/follower"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -63,7 +63,7 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 	for i, s := range seen {
 		candidates[i] = s.asCandidate(m.lag.Measure(s.server, now))
 		if s.drain != presence.NoDrain && (at < 0 || at == i) {
-			v.Drain = &monitor.DrainView{Server: s.server.Name, Hold: s.drain == presence.Hold}
+			v.Drain = &view.DrainView{Server: s.server.Name, Hold: s.drain == presence.Hold}
 		}
 		r := Server{Name: s.server.Name, Address: s.server.Address, Site: s.server.Site, ServerID: uint32(s.server.ServerID), Flavor: s.server.Flavor}
 		if r.silent = !s.server.Up(); !r.silent {

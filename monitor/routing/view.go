@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
+	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -21,9 +22,9 @@ type View struct {
 	// Until is the instant until which the primary may be believed.
 	Until time.Duration
 	// Drain is nil unless a switchover is announced. During its Hold, new writes wait and transactions continue.
-	Drain *monitor.DrainView
+	Drain *view.DrainView
 	// Backlog says whether to slow writes, and by how much. The zero value slows nothing.
-	Backlog monitor.BacklogView
+	Backlog view.BacklogView
 	// Servers are all servers of the cluster, in any order.
 	Servers []Server
 }
@@ -97,16 +98,20 @@ func each(ctx context.Context, asked *broadcast, look func() time.Duration) {
 }
 
 // monitorSource is a monitor in this process.
-type monitorSource struct{ m *monitor.Monitor }
+type monitorSource struct{ m viewloop.Source }
 
-// FromMonitor takes the view from a monitor in this process, which somebody else
-// runs.
-func FromMonitor(m *monitor.Monitor) Source { return monitorSource{m} }
+// FromMonitor takes the view from a *monitor.Monitor in this process, which the caller runs.
+func FromMonitor(m interface {
+	View() view.View
+	Watch(ctx context.Context, fn func(view.View))
+}) Source {
+	return monitorSource{m}
+}
 
 // Watch implements Source.
 func (s monitorSource) Watch(ctx context.Context, publish func(View)) {
 	var memory freshness
-	s.m.Watch(ctx, func(monitor.View) {
+	s.m.Watch(ctx, func(view.View) {
 		// The monitor's view was made a moment ago; the one taken here says for how
 		// long from now it holds.
 		at := Now()
@@ -124,10 +129,10 @@ type freshness struct {
 }
 
 // blank reports whether a view says nothing and neither did any before.
-func (f *freshness) blank(v monitor.View) bool { return v.Tick == 0 && len(f.servers) == 0 }
+func (f *freshness) blank(v view.View) bool { return v.Tick == 0 && len(f.servers) == 0 }
 
 // convert makes a View of a monitor's. at is an instant before it was taken.
-func (f *freshness) convert(v monitor.View, at time.Duration) View {
+func (f *freshness) convert(v view.View, at time.Duration) View {
 	out := View{Reason: v.Reason, Drain: v.Drain, Backlog: v.Backlog, Servers: make([]Server, 0, len(v.Servers))}
 	if v.Tick == 0 && len(f.servers) > 0 {
 		// It has not looked yet, or is stopping: that says nothing about replicas.

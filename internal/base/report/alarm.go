@@ -14,6 +14,8 @@ const (
 	WorkGrace = 10 * time.Minute
 	// HarmlessWorkGrace is for planned work that leaves a failover possible.
 	HarmlessWorkGrace = 12 * time.Hour
+	// RestartGrace is how long an announced restart may take. A physical host needs several minutes to reboot.
+	RestartGrace = 10 * time.Minute
 )
 
 const (

@@ -44,7 +44,10 @@ type Report struct {
 	Shortened bool `json:"shortened,omitempty"`
 }
 
-// Leader is operation.Leader, from which a secondary makes the same forecast as the primary monitor.
+// PausedText is shown while an operator has paused automatic operations.
+const PausedText = "automatic operations are paused"
+
+// Leader is planning.Leader, from which a secondary makes the same forecast as the primary monitor.
 type Leader struct {
 	RoundTrip     time.Duration `json:"round_trip_ns,omitempty"`
 	BesidePrimary bool          `json:"beside_primary,omitempty"`

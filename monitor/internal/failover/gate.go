@@ -1,13 +1,13 @@
 // Package failover decides whether and when a failed primary is fenced or replaced.
 package failover
 
-// PausedText is shown while an operator has paused automatic operations.
-const (
-	PausedText   = "automatic operations are paused"
-	pausedRemedy = ": resume them with lockstepctl resume"
+import (
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 const (
+	pausedRemedy    = ": resume them with lockstepctl resume"
 	cooldownRemedy  = ": acknowledge it with lockstepctl ack"
 	rateLimitRemedy = "; acknowledge one of them with lockstepctl ack, or start the failover manually"
 )
@@ -20,7 +20,7 @@ type Gate struct {
 	// StateUnknown is true until a new primary monitor has read the state table, which may hold a pause or a cooldown.
 	StateUnknown bool
 	Paused       bool
-	// PauseTerms follows PausedText in messages: a space, and the time limit and the reason of the pause.
+	// PauseTerms follows report.PausedText in messages: a space, and the time limit and the reason of the pause.
 	PauseTerms string
 	// Cooldown and RateLimit say why failover_block and max_failovers apply, without a remedy; "" if they do not.
 	Cooldown, RateLimit string
@@ -37,11 +37,27 @@ func (g Gate) Reason() string {
 	case g.StateUnknown:
 		return "the state table has not been read yet, so a pause or a recent failover cannot be ruled out"
 	case g.Paused:
-		return PausedText + g.PauseTerms + pausedRemedy
+		return report.PausedText + g.PauseTerms + pausedRemedy
 	case g.Cooldown != "":
 		return g.Cooldown + cooldownRemedy
 	case g.RateLimit != "":
 		return g.RateLimit + rateLimitRemedy
 	}
 	return ""
+}
+
+// Blockers describes a pause, a cooldown and a rate limit for the readiness verdict.
+func (g Gate) Blockers() (out []readiness.Blocker) {
+	if g.Paused {
+		out = append(out, readiness.Blocker{Code: readiness.CodePaused, Text: report.PausedText + g.PauseTerms,
+			Remedy: "lockstepctl resume"})
+	}
+	if g.Cooldown != "" {
+		out = append(out, readiness.Blocker{Code: readiness.CodeCooldown, Text: g.Cooldown, Remedy: "lockstepctl ack"})
+	}
+	if g.RateLimit != "" {
+		out = append(out, readiness.Blocker{Code: readiness.CodeRateLimit, Text: g.RateLimit,
+			Remedy: "lockstepctl ack, for one of those clusters"})
+	}
+	return out
 }

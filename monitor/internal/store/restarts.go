@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 const (
-	// RestartGrace is how long an announced restart may take. A physical host needs several minutes to reboot.
-	RestartGrace = 10 * time.Minute
 	// restartOver is how long a server must run for its announcement to end early. A package upgrade can start it twice.
 	restartOver = 2 * time.Minute
 )
@@ -65,7 +64,7 @@ func (r *RestartRows) Review(s *snapshot.Snapshot) {
 // Announced reports whether a server is in an announced restart.
 func (r *RestartRows) Announced(s *snapshot.Snapshot, server string) bool {
 	at, found := r.announcedAt[server]
-	if !found || s.Index(server) < 0 || s.Now-at >= RestartGrace {
+	if !found || s.Index(server) < 0 || s.Now-at >= report.RestartGrace {
 		return false
 	}
 	sv := s.Server(server)

@@ -1,5 +1,4 @@
 // Package viewloop is the loop with which the packages events and publish read a monitor's views.
-// It is no part of the engine, and imports package monitor.
 package viewloop
 
 import (
@@ -7,23 +6,23 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/task"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // Source is a monitor.
 type Source interface {
-	View() monitor.View
-	Watch(ctx context.Context, fn func(monitor.View))
+	View() view.View
+	Watch(ctx context.Context, fn func(view.View))
 }
 
 // Run calls fn with the view at every change, when a primary that is offered
 // expires, at least once an interval, and once more when ctx has ended.
-func Run(ctx context.Context, src Source, fn func(monitor.View)) {
+func Run(ctx context.Context, src Source, fn func(view.View)) {
 	changed := make(chan struct{}, 1)
 	watching := make(chan struct{})
 	go func() {
 		defer close(watching)
-		src.Watch(ctx, func(monitor.View) {
+		src.Watch(ctx, func(view.View) {
 			select {
 			case changed <- struct{}{}:
 			default:

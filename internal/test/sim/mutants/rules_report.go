@@ -5,7 +5,7 @@ const inboxFile = "internal/base/report/inbox.go"
 // reportMutants break the agreement between the monitors.
 var reportMutants = []mutant{
 	{"a secondary shows the reported faults", test{sim, "TestSecondaryShowsTheReport"}, []edit{
-		{"monitor/view_report.go", "if !v.hasFault(p.Server, p.Code) {", "if false && !v.hasFault(p.Server, p.Code) {"},
+		{"monitor/internal/view/report.go", "if !v.hasFault(p.Server, p.Code) {", "if false && !v.hasFault(p.Server, p.Code) {"},
 	}},
 	{"a withdrawn report is not shown", test{sim, "TestSecondaryShowsTheReport"}, []edit{
 		{inboxFile, "= &Report{}, 0, s.Now, nil", "= cmp.Or(in.shown, &Report{}), 0, s.Now, nil"},
