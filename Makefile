@@ -15,8 +15,6 @@ FUZZTIME ?= 20s
 
 # Modules of their own: what they require is nobody's business who uses the packages.
 MODULES = deploy/image deploy/kubernetes examples/gorm integration/history integration/web
-# The build tags that the manual names. TestEveryBuildTagIsLinted compares the two.
-BUILD_TAGS = lockstep_passive
 
 .PHONY: help
 help: ## list the targets
@@ -83,7 +81,6 @@ lint-workflow:
 lint-go:
 	@bad=$$(gofmt -l .) && if [ -n "$$bad" ]; then echo "not formatted with gofmt:"; echo "$$bad"; exit 1; fi
 	$(GO) vet ./...
-	@for tag in $(BUILD_TAGS); do (set -x; $(GO) build -tags $$tag ./monitor/... && $(GO) vet -tags $$tag ./...) || exit 1; done
 	$(GO) run $(GOLANGCI_LINT) run $(LINTFLAGS) ./...
 	$(LINT_NEW)
 	@for m in $(MODULES); do (set -x; cd $$m && $(GO) vet ./... && $(GO) run $(GOLANGCI_LINT) run $(LINTFLAGS) ./... && $(LINT_NEW)) || exit 1; done

@@ -13,6 +13,7 @@ import (
 
 	onboard "github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts/passwordhash"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -41,7 +42,7 @@ func TestHostPatternsAsTheServerMatchesThem(t *testing.T) {
 				query, _ := accounts.UserQueries(server.Flavor, user)
 				rows, err := conn.Query(t.Context(), query)
 				require.NoError(t, err)
-				return accounts.ParseUser(rows, &server, user, "secret")
+				return accounts.ParseUser(rows, &server, user, "secret", passwordhash.Match)
 			}
 			for clause, want := range map[string]accounts.Flaw{
 				"ACCOUNT LOCK": accounts.Locked, "IDENTIFIED BY 'other'": accounts.OtherPassword, "REQUIRE NONE": 0,

@@ -28,7 +28,7 @@ type alarms struct {
 
 // review completes a view that has its report.
 func (a *alarms) review(v *View, s *snapshot.Snapshot) {
-	if a.routingOnly {
+	if a.RoutingOnly {
 		return
 	}
 	elapsed := min(s.Now-a.observedAt, s.Timing.Lease) // a frozen monitor has seen nothing
@@ -53,7 +53,7 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 
 // followRole takes in what other primary monitors have stored, and moves the duty of the all-clear with the role.
 func (a *alarms) followRole(leads bool) {
-	if row := a.store.Incident.Get(); a.store.Incident.Known() && !row.Equal(a.stored) {
+	if row := a.Store.Incident.Get(); a.Store.Incident.Known() && !row.Equal(a.stored) {
 		sentUnstored := a.leads && a.shared.Incident.At.After(row.At) && !a.shared.Incident.At.Equal(a.stored.At)
 		if a.stored = row; !sentUnstored {
 			a.shared.Adopt(row)
@@ -72,9 +72,9 @@ func (a *alarms) followRole(leads bool) {
 
 // saveIncident adds no write to a failover or a switchover.
 func (a *alarms) saveIncident(s *snapshot.Snapshot) {
-	mayWrite := s.Election.Role == election.Primary && a.store.Persistent() && !a.store.Unknown(s) && !a.runner.Moving()
+	mayWrite := s.Election.Role == election.Primary && a.Store.Persistent() && !a.Store.Unknown(s) && !a.Runner.Moving()
 	if mayWrite && s.Now-a.sentAt >= deliveryTime && !a.shared.Incident.Equal(a.stored) {
 		a.stored = a.shared.Incident
-		a.store.Incident.Set(a.stored)
+		a.Store.Incident.Set(a.stored)
 	}
 }

@@ -16,7 +16,7 @@ func (in *inbox) announceRestart(s *snapshot.Snapshot, c Command) (Reply, error)
 		return Reply{}, fmt.Errorf("%w: there is no server %q", ErrInvalid, c.Server)
 	case c.DryRun:
 		return preview("the restart of %s would be announced", c.Server), nil
-	case !in.store.Restarts.Announce(s, c.Server):
+	case !in.Store.Restarts.Announce(s, c.Server):
 		return preview("%s is down already", c.Server), nil
 	}
 	return Reply{Text: "the restart of " + c.Server + " is announced"}, nil

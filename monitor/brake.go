@@ -22,4 +22,4 @@ func (b *Brake) rateLimit() *failover.RateLimit {
 }
 
 // WithBrake has automatic failovers count against a limit that monitors share.
-func WithBrake(b *Brake) Option { return func(m *Monitor) { m.brake = b } }
+func WithBrake(b *Brake) Option { return func(m *Monitor) { m.options.RateLimit = b.rateLimit() } }

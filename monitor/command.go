@@ -119,27 +119,27 @@ type answered struct {
 // and those above. Before Run was called it waits for that, or for the end of ctx.
 func (m *Monitor) Command(ctx context.Context, cmd Command) (Reply, error) {
 	select {
-	case <-m.stopped:
+	case <-m.watcher.Stopped():
 		return Reply{}, ErrStopped
 	default:
 	}
-	a := asked{cmd, requester(ctx), m.clock.Now(), patience(ctx), make(chan answered, 1), new(atomic.Bool), ctx.Err}
+	a := asked{cmd, requester(ctx), m.watcher.Clock().Now(), patience(ctx), make(chan answered, 1), new(atomic.Bool), ctx.Err}
 	select {
-	case m.inbox.waiting <- a:
+	case m.actor.inbox.waiting <- a:
 	default:
 		return Reply{}, fmt.Errorf("%w: %d commands are waiting already", ErrBusy, maxWaiting)
 	}
-	m.clock.Wake()
+	m.watcher.Clock().Wake()
 	select {
 	case r := <-a.reply:
 		return r.reply, r.err
-	case <-m.stopped:
+	case <-m.watcher.Stopped():
 	case <-ctx.Done():
 		if a.taken.CompareAndSwap(false, true) {
 			return Reply{}, notExecuted(ctx.Err())
 		}
 	}
-	return a.await(m.stopped)
+	return a.await(m.watcher.Stopped())
 }
 
 // await waits for the reply. One that was sent before the monitor stopped still counts.
@@ -159,12 +159,12 @@ func notExecuted(cause error) error { return fmt.Errorf("the command was not exe
 
 // Operations returns the operations of this monitor, the newest first. The records belong to the caller.
 func (m *Monitor) Operations() []operation.Record {
-	return view.CloneEach(m.runner.Records(), unshareRecord)
+	return view.CloneEach(m.watcher.Runner.Records(), unshareRecord)
 }
 
 // Operation returns the operation of this monitor that has an ID. To wait for its end, use WaitOperation.
 func (m *Monitor) Operation(id string) (operation.Record, bool) {
-	for _, r := range m.runner.Records() {
+	for _, r := range m.watcher.Runner.Records() {
 		if r.ID == id {
 			unshareRecord(&r)
 			return r, true

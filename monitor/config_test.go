@@ -19,6 +19,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -36,7 +37,7 @@ func TestConfigThatCannotWork(t *testing.T) {
 	require.NoError(t, err)
 	stored, err := New(goodConfig())
 	require.NoError(t, err)
-	stored.list.Version = 1
+	stored.watcher.List.Version = 1
 	for want, change := range map[string]func(*Config){
 		"Servers: the cluster has no server":                             func(c *Config) { c.Servers = nil },
 		"Servers[1].Name: the server has no name":                        func(c *Config) { c.Servers[1].Name = "" },
@@ -186,8 +187,8 @@ func TestStoredListNeedNotSuitThePolicy(t *testing.T) {
 	t.Parallel()
 	c := goodConfig()
 	c.Policy.CrossSiteSemiSync, c.Servers[0].Site, c.Servers[1].Site = true, "east", "west"
-	_, err := deriveWith(c, members.List{Version: 2, Servers: []members.Member{{Name: "s3", Address: "c:1", Votes: 1}}}, nil)
-	require.NoError(t, err)
+	setup := watch.Setup{Given: c}
+	require.NoError(t, setup.CheckList(members.List{Version: 2, Servers: []members.Member{{Name: "s3", Address: "c:1", Votes: 1}}}))
 }
 
 func TestReconfigureNeedsNoServersBesideAStoredList(t *testing.T) {
@@ -195,7 +196,7 @@ func TestReconfigureNeedsNoServersBesideAStoredList(t *testing.T) {
 	c := goodConfig()
 	m, err := New(c)
 	require.NoError(t, err)
-	m.list.Version, c.Servers = 1, nil
+	m.watcher.List.Version, c.Servers = 1, nil
 	require.NoError(t, m.Reconfigure(c))
 }
 

@@ -17,5 +17,5 @@
 // without commands, it changes nothing on the servers but the locks of its own connections.
 package monitor
 
-// The files of this package form four groups: the loop (tick.go and its phases), the view (view*.go, filled in by build*.go),
-// the diagnosis (diagnosis*.go) and the alarm (alarm*.go). See docs/contributing/architecture.md#where-the-code-is.
+// The loop is in internal/watch, and the view's types are in internal/view. This package has the API, and the loop's actor
+// (actor.go), which explains the view (explain*.go), raises the alarm and answers commands.

@@ -1,17 +1,12 @@
 package monitor
 
-import (
-	"context"
-
-	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
-)
+import "context"
 
 // Ticks drives a monitor tick by tick instead of by Run. stop releases the locks.
 func (m *Monitor) Ticks() (tick func(context.Context), stop func(context.Context) error, err error) {
-	core, err := m.fleet(m.derived, m.clock)
+	fleet, err := m.watcher.Connect()
 	if err != nil {
 		return nil, nil, err
 	}
-	fleet := executor.NewFleet(core)
-	return func(ctx context.Context) { m.tick(ctx, fleet) }, fleet.Close, nil
+	return func(ctx context.Context) { m.watcher.Tick(ctx, fleet) }, fleet.Close, nil
 }

@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 
+	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -13,4 +14,4 @@ type Fencer func(ctx context.Context, server topology.Server, done func(error))
 
 // WithFencer has f called where the fence command of the policy would be run, in
 // its place. It must give up within 30 s.
-func WithFencer(f Fencer) Option { return func(m *Monitor) { m.fencer = f } }
+func WithFencer(f Fencer) Option { return func(m *Monitor) { m.options.Fencer = failover.Fencer(f) } }

@@ -3,8 +3,8 @@ package monitor
 import (
 	"context"
 	"errors"
+	"slices"
 
-	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/history"
 	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -13,7 +13,7 @@ import (
 // History returns the last operations of all monitors of the cluster, newest first. Those of other monitors appear
 // a few seconds after they have ended. To react once to each operation, use Operations.
 func (m *Monitor) History() []operation.Record {
-	return view.CloneEach(m.runner.Shared.With(m.runner.Records()), unshareRecord)
+	return view.CloneEach(m.watcher.Runner.Shared.With(m.watcher.Runner.Records()), unshareRecord)
 }
 
 // ReadHistory reads the history from the servers without running a monitor. It fails if no server can be read.
@@ -22,12 +22,12 @@ func ReadHistory(ctx context.Context, cfg Config) ([]operation.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	fleet, err := connect(m.derived, m.clock)
+	fleet, err := m.watcher.Connect()
 	if err != nil {
 		return nil, err
 	}
-	table := history.Table{Schema: m.env.Policy.StateSchema, Cluster: m.cluster}
-	list, err := table.ReadAll(ctx, executor.NewFleet(fleet), m.env.Servers)
+	table := history.Table{Schema: m.watcher.Env.Policy.StateSchema, Cluster: m.Cluster()}
+	list, err := table.ReadAll(ctx, fleet, m.watcher.Env.Servers)
 	return list, errors.Join(err, fleet.Close(context.WithoutCancel(ctx)))
 }
 
@@ -41,4 +41,10 @@ func ContextWithRequester(ctx context.Context, name string) context.Context {
 func requester(ctx context.Context) string {
 	name, _ := ctx.Value(requesterKey{}).(string)
 	return name
+}
+
+func unshareRecord(r *operation.Record) {
+	r.Overrides, r.Warnings, r.Steps = slices.Clone(r.Overrides), slices.Clone(r.Warnings), slices.Clone(r.Steps)
+	r.TurnedAt, r.EndedAt, r.Progress = view.ClonePointer(r.TurnedAt), view.ClonePointer(r.EndedAt), view.ClonePointer(r.Progress)
+	r.WritesStoppedAt, r.WritesResumedAt = view.ClonePointer(r.WritesStoppedAt), view.ClonePointer(r.WritesResumedAt)
 }

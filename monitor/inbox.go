@@ -19,7 +19,6 @@ import (
 // inbox holds the commands that wait for the loop, and answers one in each tick.
 type inbox struct {
 	*parts
-	drains *drains
 	// waiting is filled from any goroutine.
 	waiting   chan asked
 	postponed *attempt
@@ -62,7 +61,7 @@ func (in *inbox) due() time.Duration {
 // serve answers the next waiting command, if there is one, or postpones it for newer probes.
 func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 	s := x.Snapshot
-	in.store.Restarts.Review(s)
+	in.Store.Restarts.Review(s)
 	a := in.postponed
 	if in.postponed = nil; a == nil {
 		select {
@@ -94,12 +93,17 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 		return
 	}
 	if (a.cmd.Action.isSetting() || a.cmd.Action == ActAnnounceRestart && s.Election.Role == election.Primary) && answer.err == nil {
-		in.runner.Persist(ctx, x) // the operator may stop the servers or this monitor as soon as it has answered
-		answer.reply.Text += in.store.Caveat(s)
+		in.Runner.Persist(ctx, x) // the operator may stop the servers or this monitor as soon as it has answered
+		answer.reply.Text += in.Store.Caveat(s)
 	}
-	in.runner.Publish()
-	if !in.drains.holdReply(s, a.asked, answer) {
+	in.Runner.Publish()
+	send := func(remark string) {
+		answer.reply.Text += remark
 		a.reply <- answer
+	}
+	othersFollow := answer.err == nil && (a.cmd.Action == ActDrain || a.cmd.Action == ActMaintenance)
+	if !othersFollow || !in.HoldReply(s, a.cmd.Server, a.at, a.patience, send) {
+		send("")
 	}
 }
 
@@ -124,7 +128,7 @@ func (in *inbox) lacksFacts(s *snapshot.Snapshot, a asked) bool {
 		return p != nil && p.Up() && p.SentAt < a.at // it hands back only a read_only that the monitor has seen
 	}
 	// A repeated command must be refused now, not run after the first one has ended.
-	busy := in.runner.Moving() || in.runner.On(a.cmd.Server) != nil
+	busy := in.Runner.Moving() || in.Runner.On(a.cmd.Server) != nil
 	if busy || s.Election.Role != election.Primary || !a.cmd.Action.isOperation() {
 		return false
 	}

@@ -23,21 +23,6 @@ type changeLog struct {
 	notes   []string
 }
 
-func logStart(log zerolog.Logger, d *derived) {
-	t := d.timing
-	e := log.Info()
-	if t.Unsafe() {
-		e = log.Warn().Int("safe_failcount", t.SafeFailcount)
-	}
-	e.Str("event", "monitor_started").Stringer("quorum", d.cfg.Quorum).Int("servers", len(d.servers)).
-		Dur("interval_ms", t.Interval).Dur("timeout_ms", t.Timeout).Dur("wait_timeout_ms", t.WaitTimeout).
-		Int("failcount", t.Failcount).Dur("settle_ms", t.Settle).Bool("passive", d.cfg.Passive).
-		Msg("the monitor has started to probe the servers")
-	if d.cfg.Quorum == election.MajorityOfRunning && len(d.servers) > 2 {
-		log.Warn().Str("event", "quorum_warning").Msg("majority_of_running: when the network splits, each side may have a majority of what it can reach")
-	}
-}
-
 // record logs what differs from the view before, one event a line.
 func (l *changeLog) record(v *View) {
 	if !l.started || l.role != v.Monitor.Role {

@@ -1,13 +1,7 @@
 package monitor
 
 import (
-	"maps"
-	"slices"
-	"time"
-
 	"github.com/lockstep-ha/lockstep/monitor/internal/rebuild"
-	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
-	"github.com/lockstep-ha/lockstep/monitor/internal/store"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -33,44 +27,10 @@ type Rebuilding interface {
 // of the clone plugin.
 func WithRebuilder(f Rebuilder) Option {
 	return func(m *Monitor) {
-		if m.rebuilder = nil; f != nil {
-			m.rebuilder = func(o operation.CopyOrder, donor, target topology.Server) (rebuild.CustomCopy, error) {
-				return f(o, donor, target, m.clock.Wake)
+		if m.options.Rebuilder = nil; f != nil {
+			m.options.Rebuilder = func(o operation.CopyOrder, donor, target topology.Server) (rebuild.CustomCopy, error) {
+				return f(o, donor, target, m.watcher.Clock().Wake)
 			}
 		}
 	}
-}
-
-// rebuildViews are the rebuilds that have not ended.
-func rebuildViews(rows map[string]store.Rebuild, r *runner.Runner, now time.Time) []RebuildView {
-	out := []RebuildView{}
-	if len(rows) == 0 {
-		return out
-	}
-	for _, target := range slices.Sorted(maps.Keys(rows)) {
-		row := rows[target]
-		run := r.On(target)
-		if run != nil && run.Plan.Kind != operation.Rebuild && (run.Plan.Kind != operation.Flashback || row.Phase == operation.Over) {
-			run = nil
-		}
-		if row.Phase == operation.Over && run == nil {
-			continue
-		}
-		v := RebuildView{Server: target, Donor: row.Donor, Method: row.Method, Phase: string(row.Phase), Operation: row.Operation, Running: run != nil}
-		if run != nil {
-			v.ElapsedMS = now.Sub(run.Record.StartedAt).Milliseconds()
-			if n := len(run.Record.Steps); n > 0 {
-				v.Step = run.Record.Steps[n-1].Name
-			}
-			if p := run.Record.Progress; p != nil {
-				v.Doing, v.Text = p.Phase, p.Text
-				if p.Percent >= 0 {
-					percent := p.Percent
-					v.Percent = &percent
-				}
-			}
-		}
-		out = append(out, v)
-	}
-	return out
 }

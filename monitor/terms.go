@@ -13,28 +13,9 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/internal/store"
+	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
-
-// maxReason bounds Command.Reason, in characters.
-const maxReason = 200
-
-// termsView returns nil for a setting without terms.
-func (p *parts) termsView(t store.Terms) *TermsView {
-	v := TermsView{Reason: t.Reason}
-	var words []string
-	if t.Limited() {
-		v.Until = p.env.Clock.Wall().Add(t.Left(p.env.Clock.Now())).Round(time.Second).UTC()
-		words = append(words, "until "+v.Until.Format(time.DateTime+" MST"))
-	}
-	if t.Reason != "" {
-		words = append(words, fmt.Sprintf("(reason: %.*q)", maxReason, t.Reason))
-	}
-	if v.Text = strings.Join(words, " "); v.Text == "" {
-		return nil
-	}
-	return &v
-}
 
 // terms checks Reason and For.
 func (c Command) terms() (t store.Terms, err error) {
@@ -42,8 +23,10 @@ func (c Command) terms() (t store.Terms, err error) {
 	switch {
 	case !begins && c.Reason+c.For != "":
 		return t, fmt.Errorf("%w: only the start of a pause or a maintenance takes a reason or a time limit", ErrInvalid)
-	case !utf8.ValidString(c.Reason) || strings.ContainsFunc(c.Reason, unicode.IsControl) || utf8.RuneCountInString(c.Reason) > maxReason:
-		return t, fmt.Errorf("%w: the reason must be one line of at most %d characters, without control characters", ErrInvalid, maxReason)
+	case !utf8.ValidString(c.Reason) || strings.ContainsFunc(c.Reason, unicode.IsControl) ||
+		utf8.RuneCountInString(c.Reason) > watch.MaxReason:
+		return t,
+			fmt.Errorf("%w: the reason must be one line of at most %d characters, without control characters", ErrInvalid, watch.MaxReason)
 	case c.For == "":
 		return store.Terms{Reason: c.Reason}, nil
 	}
@@ -65,22 +48,22 @@ func refuseLimit(c Command, code, setting string) error {
 
 // pause begins a pause, or replaces its terms.
 func (in *inbox) pause(ctx context.Context, c Command, t store.Terms) (Reply, error) {
-	state := in.store.State()
+	state := in.Store.State()
 	was := state.PauseTerms
 	if state.Paused && !was.Limited() && t.Limited() && !c.Force {
-		return Reply{}, refuseLimit(c, "paused", report.PausedText+in.termsView(was).Suffix())
+		return Reply{}, refuseLimit(c, "paused", report.PausedText+in.TermsView(was).Suffix())
 	}
 	if c.DryRun {
 		return preview("automatic operations would be paused"), nil
 	}
-	in.store.Pause.Begin(t)
+	in.Store.Pause.Begin(t)
 	return in.noteSetting(operation.Record{Kind: operation.Kind(ActPause), RequestedBy: requester(ctx)},
 		report.PausedText, was, state.PauseTerms), nil
 }
 
 // resumeOnRequest also hands back a primary that an operator has set read-only. The time limit of a pause does not.
 func (in *inbox) resumeOnRequest(ctx context.Context, s *snapshot.Snapshot, dryRun bool) Reply {
-	stopped, reopened, effect := in.store.State().ByHand.StoppedPrimary(s), in.leader.ReopenedByResume(s), ""
+	stopped, reopened, effect := in.Store.State().ByHand.StoppedPrimary(s), in.leader.ReopenedByResume(s), ""
 	if reopened != "" {
 		effect = ", which lets the monitor make " + reopened + " writable"
 	}
@@ -88,7 +71,7 @@ func (in *inbox) resumeOnRequest(ctx context.Context, s *snapshot.Snapshot, dryR
 		return preview("automatic operations would be resumed%s", effect)
 	}
 	if reopened != "" {
-		in.store.ByHand.HandBack(stopped.Name)
+		in.Store.ByHand.HandBack(stopped.Name)
 	}
 	reply := in.resume(operation.Record{RequestedBy: requester(ctx)})
 	reply.Text += effect
@@ -97,24 +80,24 @@ func (in *inbox) resumeOnRequest(ctx context.Context, s *snapshot.Snapshot, dryR
 
 // resume ends a pause. rec says who ends it.
 func (in *inbox) resume(rec operation.Record) Reply {
-	was := in.store.State().PauseTerms
-	in.store.Pause.Set(false)
+	was := in.Store.State().PauseTerms
+	in.Store.Pause.Set(false)
 	rec.Kind = operation.Kind(ActResume)
 	return in.noteSetting(rec, "automatic operations are resumed", was, store.Terms{})
 }
 
 // setMaintenance stores a server's settings with another maintenance. rec names the server and who changes it.
 func (in *inbox) setMaintenance(s *snapshot.Snapshot, rec operation.Record, on *bool, t store.Terms) Reply {
-	overrides := in.store.State().Overrides
+	overrides := in.Store.State().Overrides
 	o, value := overrides[rec.To], "as configured"
 	was := o.OperatorsTerms()
 	if o.Maintenance, o.Terms, o.ForWitness = on, t, false; on != nil {
 		value = map[bool]string{true: "on", false: "off"}[*on]
 	}
 	if s.Server(rec.To).Witness && !o.OperatorsMaintenance() {
-		o, value = witnessInService(o, in.storesWitness(rec.To)), value+"; it remains a witness"
+		o, value = witnessInService(o, in.StoresWitness(rec.To)), value+"; it remains a witness"
 	}
-	in.store.Overrides.Set(rec.To, o)
+	in.Store.Overrides.Set(rec.To, o)
 	rec.Kind = operation.Kind(ActMaintenance)
 	return in.noteSetting(rec, "maintenance of "+rec.To+" is "+value, was, overrides[rec.To].OperatorsTerms())
 }
@@ -122,7 +105,7 @@ func (in *inbox) setMaintenance(s *snapshot.Snapshot, rec operation.Record, on *
 // noteSetting logs a change, and adds it to the history, if the setting has or had terms. Others would displace
 // the operations there, as those of each rolling restart would.
 func (in *inbox) noteSetting(rec operation.Record, what string, was, is store.Terms) Reply {
-	before, now := in.termsView(was), in.termsView(is)
+	before, now := in.TermsView(was), in.TermsView(is)
 	what += now.Suffix()
 	if before == nil && now == nil {
 		return Reply{Text: what}
@@ -133,22 +116,22 @@ func (in *inbox) noteSetting(rec operation.Record, what string, was, is store.Te
 	if before != nil {
 		rec.Reason += "; the setting was" + before.Suffix()
 	}
-	in.runner.Note(rec)
-	in.env.Log.Info().Str("event", "setting_changed").Str("kind", string(rec.Kind)).Str("server", rec.To).Bool("automatic", rec.Automatic).
+	in.Runner.Note(rec)
+	in.Env.Log.Info().Str("event", "setting_changed").Str("kind", string(rec.Kind)).Str("server", rec.To).Bool("automatic", rec.Automatic).
 		Str("requested_by", rec.RequestedBy).Msg(rec.Reason)
 	return Reply{Text: what}
 }
 
 // expire ends the settings whose time is up. Only the primary monitor does, so that all monitors agree on what is in force.
 func (in *inbox) expire(s *snapshot.Snapshot) {
-	if s.Election.Role != election.Primary || in.store.Unknown(s) {
+	if s.Election.Role != election.Primary || in.Store.Unknown(s) {
 		return
 	}
-	state := in.store.State()
+	state := in.Store.State()
 	if state.PauseTerms.Expired(s.Now) {
 		in.resume(operation.Record{Automatic: true})
 	}
-	for _, name := range in.env.Servers {
+	for _, name := range in.Env.Servers {
 		if state.Overrides[name].Terms.Expired(s.Now) {
 			in.setMaintenance(s, operation.Record{To: name, Automatic: true}, new(false), store.Terms{})
 		}

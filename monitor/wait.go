@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/util/task"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -14,33 +13,12 @@ import (
 // Changes that come faster than fn returns are merged. A view that merely expires is not a change: see
 // View.ValidForMS. When the monitor stops, the last view has neither a primary nor a role. To deliver that view,
 // Watch waits for Run if both contexts have ended.
-func (m *Monitor) Watch(ctx context.Context, fn func(View)) {
-	changed, stop := m.view.Subscribe()
-	defer stop()
-	deliver := func() { fn(task.ResultOnOwnStack(ctx, m.View)) }
-	deliver()
-	for ended := ctx.Done(); ; {
-		select {
-		case <-changed:
-			deliver()
-		case <-m.stopped:
-			if len(changed) > 0 {
-				deliver()
-			}
-			return
-		case <-ended:
-			if runErr := m.runErr.Load(); runErr == nil || (*runErr)() == nil {
-				return
-			}
-			ended = nil
-		}
-	}
-}
+func (m *Monitor) Watch(ctx context.Context, fn func(View)) { m.watcher.Deliver(ctx, m.View, fn) }
 
 // WaitPrimary returns the server to write to, as soon as there is one. If ctx ends first, the error wraps ctx.Err()
 // and says why there is no primary, such as a wrong password. Once Run has returned, the error is ErrStopped.
 func (m *Monitor) WaitPrimary(ctx context.Context) (Endpoint, error) {
-	changed, stop := m.view.Subscribe()
+	changed, stop := m.watcher.Views.Subscribe()
 	defer stop()
 	var why string
 	for {
@@ -54,9 +32,9 @@ func (m *Monitor) WaitPrimary(ctx context.Context) (Endpoint, error) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return Endpoint{}, fmt.Errorf("cluster %s has no primary: %s: %w", m.cluster, why, ctx.Err())
-		case <-m.stopped:
-			return Endpoint{}, fmt.Errorf("cluster %s has no primary: %s: %w", m.cluster, why, ErrStopped)
+			return Endpoint{}, fmt.Errorf("cluster %s has no primary: %s: %w", m.Cluster(), why, ctx.Err())
+		case <-m.watcher.Stopped():
+			return Endpoint{}, fmt.Errorf("cluster %s has no primary: %s: %w", m.Cluster(), why, ErrStopped)
 		}
 	}
 }
@@ -76,7 +54,7 @@ func whyNoPrimary(v *View) string {
 func (m *Monitor) WaitOperation(ctx context.Context, id string) (operation.Record, error) {
 	var interrupted error
 	for {
-		changed := m.runner.Published.Next()
+		changed := m.watcher.Runner.Published.Next()
 		r, ok := m.findOperation(id)
 		switch {
 		case ok && r.EndedAt != nil:
@@ -90,7 +68,7 @@ func (m *Monitor) WaitOperation(ctx context.Context, id string) (operation.Recor
 		case <-changed:
 		case <-ctx.Done():
 			interrupted = ctx.Err()
-		case <-m.stopped:
+		case <-m.watcher.Stopped():
 			interrupted = ErrStopped
 		}
 	}

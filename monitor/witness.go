@@ -21,24 +21,19 @@ func witnessInService(o store.Override, stored bool) store.Override {
 	return o
 }
 
-func (d *derived) storesWitness(name string) bool {
-	m, _ := d.list.Find(name)
-	return m.Witness && d.list.Version > 0
-}
-
 // guardWitness keeps a witness of the stored list in maintenance for earlier releases.
 func (sl *serverList) guardWitness(name string) {
-	if o := sl.store.State().Overrides[name]; sl.storesWitness(name) && (o.Maintenance == nil || !*o.Maintenance) {
-		sl.store.Overrides.Set(name, witnessInService(o, true))
+	if o := sl.Store.State().Overrides[name]; sl.StoresWitness(name) && (o.Maintenance == nil || !*o.Maintenance) {
+		sl.Store.Overrides.Set(name, witnessInService(o, true))
 	}
 }
 
 // admitWitness reports whether the maintenance of a new witness is stored, which must precede its entry in the list.
 func (sl *serverList) admitWitness(s *snapshot.Snapshot, name string) bool {
-	if !sl.store.State().Overrides[name].ForWitness {
-		sl.store.Overrides.Set(name, witnessInService(store.Override{}, true))
+	if !sl.Store.State().Overrides[name].ForWitness {
+		sl.Store.Overrides.Set(name, witnessInService(store.Override{}, true))
 	}
-	return sl.store.Unwritten(s, "") == ""
+	return sl.Store.Unwritten(s, "") == ""
 }
 
 // inMaintenance reports whether a server is in a maintenance other than that of a witness's role.

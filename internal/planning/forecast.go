@@ -62,24 +62,14 @@ func ForecastFailover(s Sight) Forecast { return forecastWithout(s, nil) }
 
 // forecastWithout is ForecastFailover where some servers are only assumed to be down, so that nobody need start them.
 func forecastWithout(s Sight, lost []int) Forecast {
-	var assumed *evidence.Crash
-	if s.Servers[s.Primary].Up() {
-		s.Servers = slices.Clone(s.Servers)
-		s.Servers[s.Primary].Evidence, assumed = topology.Refused, &evidence.Crash{Ahead: -1}
-	}
-	sel := selector{newPlanner(s.Cluster, s.Policy)}
-	sel.crash = assumed
+	sel := afterCrash(&s)
+	assumed := sel.crash
 	candidates, k := sel.candidates(), &checks{kind: operation.Failover}
 	for _, i := range lost {
 		candidates[i].fault.Text, candidates[i].fault.Remedy = "it is in the same site", ""
 	}
 	chosen := newFailover(sel.planner, Request{}, k).chooseSuccessor(candidates)
-	f := Forecast{Reason: chosen.reason, Rejected: map[string]string{}}
-	for i := range candidates {
-		if candidates[i].grade == ineligible && i != s.Primary {
-			f.Rejected[s.Servers[i].Name] = candidates[i].fault.Text
-		}
-	}
+	f := Forecast{Reason: chosen.reason, Rejected: sel.rejected(candidates)}
 	switch {
 	case len(k.refusals) == 0:
 		f.Successor = s.Servers[chosen.to].Name
@@ -105,6 +95,40 @@ func forecastWithout(s Sight, lost []int) Forecast {
 		f.add(server, topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
 	}
 	return f
+}
+
+// afterCrash makes a primary that answers count as crashed, and returns the selector of its successor.
+func afterCrash(s *Sight) selector {
+	var assumed *evidence.Crash
+	if s.Servers[s.Primary].Up() {
+		s.Servers = slices.Clone(s.Servers)
+		s.Servers[s.Primary].Evidence, assumed = topology.Refused, &evidence.Crash{Ahead: -1}
+	}
+	sel := selector{newPlanner(s.Cluster, s.Policy)}
+	sel.crash = assumed
+	return sel
+}
+
+// rejected is Forecast.Rejected.
+func (sel selector) rejected(candidates []candidate) map[string]string {
+	reasons := map[string]string{}
+	for i := range candidates {
+		if candidates[i].grade == ineligible && i != sel.c.Primary {
+			reasons[sel.c.Servers[i].Name] = candidates[i].fault.Text
+		}
+	}
+	return reasons
+}
+
+// ForecastSuccessor is the choice of ForecastFailover alone; successor is "" if a failover would be refused. It plans no step, so
+// a program that only routes need not link the planners. For that reason it prefers no server for the paths to it.
+func ForecastSuccessor(s Sight) (successor string, rejected map[string]string) {
+	sel := afterCrash(&s)
+	candidates, k := sel.candidates(), &checks{kind: operation.Failover}
+	if chosen := newFailover(sel.planner, Request{}, k).checkSuccessor(sel.successor(candidates), candidates); len(k.refusals) == 0 {
+		successor = s.Servers[chosen.to].Name
+	}
+	return successor, sel.rejected(candidates)
 }
 
 // beforeTheFailure is the remedy of a refusal while the primary still runs, so that the replicas can get what they lack.

@@ -12,8 +12,12 @@ import (
 
 // chooseSuccessor chooses the successor and its donor, and collects the refusals against them.
 func (f *failoverPlanner) chooseSuccessor(candidates []candidate) succession {
+	return f.checkSuccessor(f.reachableSuccessor(selector{f.pl}.successor(candidates), candidates), candidates)
+}
+
+// checkSuccessor returns the server that an operator has named, or else the best one, and adds the objections to it.
+func (f *failoverPlanner) checkSuccessor(s succession, candidates []candidate) succession {
 	c, k, r := f.c, f.k, f.r
-	s := f.reachableSuccessor(selector{f.pl}.successor(candidates), candidates)
 	// An operator who names a server gets no other one, and by force no catch-up either.
 	overruled := r.To != "" && (c.Index(r.To) != s.to || (r.Force && s.to != s.donor))
 	if s.to < 0 || overruled {

@@ -43,15 +43,18 @@ func UserQueries(flavor topology.Flavor, users ...string) (full, hostsOnly strin
 	return full + which, selectUsers + " FROM mysql.user WHERE" + which
 }
 
+// Matcher is passwordhash.Match.
+type Matcher func(plugin, hexHash, password string) topology.Tri
+
 // ParseUser reads one user from a server's answer to one of UserQueries.
-func ParseUser(t *sqlrows.Table, s *topology.Server, name, password string) User {
+func ParseUser(t *sqlrows.Table, s *topology.Server, name, password string, match Matcher) User {
 	u := User{Name: name, Flaws: map[string]Flaw{}}
 	u.CIDR, u.Resolves = s.Flavor == topology.MySQL && s.Version.AtLeast(8, 0, 23), t.Row(0).String("skips_names") != "1"
 	for i := range t.Rows {
 		switch row := t.Row(i); row.String("User") {
 		case name:
 			u.Hosts = append(u.Hosts, row.String("Host"))
-			u.Flaws[row.String("Host")] = parseFlaws(row, password)
+			u.Flaws[row.String("Host")] = parseFlaws(row, password, match)
 		case "":
 			u.Anonymous = append(u.Anonymous, row.String("Host"))
 		}
@@ -64,13 +67,13 @@ var flawColumns = map[string]Flaw{
 	"limited": ConnectionLimit, "expired": Expired,
 }
 
-func parseFlaws(row sqlrows.Row, password string) (flaws Flaw) {
+func parseFlaws(row sqlrows.Row, password string, match Matcher) (flaws Flaw) {
 	for column, flaw := range flawColumns {
 		if row.String(column) == "1" {
 			flaws |= flaw
 		}
 	}
-	switch same := hasPassword(row.String("plugin"), row.String("hash"), password); {
+	switch same := match(row.String("plugin"), row.String("hash"), password); {
 	case same == topology.No && row.String("second") != "1":
 		flaws |= OtherPassword
 	case same != topology.Yes:

@@ -76,7 +76,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		if c.queries.isDue(s, in.Now) {
 			c.asked[s.Name] = connected
-			q := &hostsQuestion{*s, c.setup.login, channelUsers(user, in.Servers), connected, c.answers[s.Name]}
+			q := &hostsQuestion{*s, c.setup.login, e.MatchPassword, channelUsers(user, in.Servers), connected, c.answers[s.Name]}
 			c.queries.start(ctx, s.Name, in.Now+loginInterval, func() (hostsAnswer, error) { return askHosts(ctx, in.Fleet, q) })
 		}
 	}

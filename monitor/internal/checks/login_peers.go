@@ -101,6 +101,7 @@ type hostsAnswer struct {
 type hostsQuestion struct {
 	server     topology.Server
 	configured login
+	match      accounts.Matcher
 	users      []string
 	replicas   []accounts.Follower
 	last       hostsAnswer
@@ -129,7 +130,7 @@ func askHosts(ctx context.Context, side executor.SideReader, q *hostsQuestion) (
 	for _, user := range q.users {
 		u, known := q.last.accounts[user]
 		if !known || !reflect.DeepEqual(a.rows, q.last.rows) { // comparing a password takes milliseconds
-			u = accounts.ParseUser(&tables[0], s, user, q.configured.password)
+			u = accounts.ParseUser(&tables[0], s, user, q.configured.password, q.match)
 		}
 		a.accounts[user] = u
 	}

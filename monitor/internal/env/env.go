@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -33,6 +34,8 @@ type Env struct {
 	Locks   locks.Names
 	Clock   Clock
 	Log     zerolog.Logger
+	// MatchPassword compares the replication password with its hashes. It is nil in a watcher without an actor, which has no such password.
+	MatchPassword accounts.Matcher
 }
 
 // Settings can change between two ticks.

@@ -35,3 +35,13 @@ func TestExpiredViewDoesNotThrottle(t *testing.T) {
 	require.True(t, v.at(1).Backlog.Throttling)
 	require.Equal(t, BacklogView{LimitMS: 3000}, v.at(2).Backlog)
 }
+
+func TestRetractedViewCountsTheRemainingVotes(t *testing.T) {
+	t.Parallel()
+	var shared Shared
+	shared.Publish(&View{Monitor: MonitorView{Primary: true, Role: election.Primary, Majority: election.Tally{Held: 2, Needed: 2}}})
+	shared.Retract(election.Decision{Tally: election.Tally{Held: 1, Needed: 2}})
+	v := shared.At(0)
+	require.False(t, v.Monitor.Primary)
+	require.Equal(t, 1, v.Monitor.Majority.Held)
+}

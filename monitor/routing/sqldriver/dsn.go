@@ -15,7 +15,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 	"github.com/lockstep-ha/lockstep/monitor/routing/internal/dsn"
 )
@@ -30,7 +30,7 @@ const unlimited = math.MaxInt
 type settings struct {
 	router  routing.Options
 	level   routing.Level
-	monitor monitor.Config
+	monitor watch.Config
 	daemon  routing.URLConfig
 	token   string
 	single  bool
@@ -121,7 +121,7 @@ func parseDSN(text string) (settings, error) {
 	cfg.Logger = &mysql.NopLogger{} // the router returns or counts every failure
 	s := settings{
 		router:  routing.Options{Config: cfg, HoldWrites: defaultHold, DialTimeout: cfg.Timeout, MaxIdle: unlimited},
-		monitor: monitor.Config{Passive: true, User: cfg.User, Password: cfg.Passwd, TrustedLockUsers: []string{"lockstep"}},
+		monitor: watch.Config{User: cfg.User, Password: cfg.Passwd, TrustedLockUsers: []string{"lockstep"}},
 	}
 	for name, value := range cfg.Params {
 		if !strings.HasPrefix(strings.ToLower(name), "lockstep") {
@@ -184,13 +184,13 @@ func (s *settings) addServers(cfg *mysql.Config) error {
 			return errors.New("the list of servers has an empty address")
 		}
 		address := net.JoinHostPort(host, port)
-		if slices.ContainsFunc(s.monitor.Servers, func(o monitor.ServerConfig) bool { return o.Address == address }) {
+		if slices.ContainsFunc(s.monitor.Servers, func(o watch.ServerConfig) bool { return o.Address == address }) {
 			return errors.New("two servers in the list have the same address: remove one")
 		}
 		if cfg.Net != "tcp" { // go-sql-driver adds a port only for tcp
 			written[address] = strings.TrimSpace(entry)
 		}
-		s.monitor.Servers = append(s.monitor.Servers, monitor.ServerConfig{Name: address, Address: address})
+		s.monitor.Servers = append(s.monitor.Servers, watch.ServerConfig{Name: address, Address: address})
 	}
 	if dialer.Registered(cfg.Net) != nil {
 		s.network = &network{name: cfg.Net, written: written}

@@ -10,7 +10,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
+	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -36,7 +37,7 @@ func (e refusedLogin) Unwrap() []error { return []error{e.refusal, routing.ErrNo
 // loginCheck gets the errors behind a view in which no server answers, because a view has only their text.
 type loginCheck struct {
 	base       *mysql.Config
-	servers    []monitor.ServerConfig
+	servers    []watch.ServerConfig
 	registered bool
 
 	// known is the cause of the failures in details. Servers count refused logins, so they are asked once.
@@ -45,7 +46,7 @@ type loginCheck struct {
 }
 
 // cause returns a server's refusal or the dialer's own error, and nil if there is neither.
-func (c *loginCheck) cause(ctx context.Context, v monitor.View) error {
+func (c *loginCheck) cause(ctx context.Context, v view.View) error {
 	var details []string
 	for _, s := range v.Servers {
 		details = append(details, s.Evidence+s.Detail)

@@ -15,7 +15,8 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
+	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -31,26 +32,26 @@ func (s settings) source(start *startup) (routing.Source, error) {
 }
 
 func (s settings) serverSource(start *startup) (routing.Source, error) {
-	source := serverSource{config: s.monitor, options: []monitor.Option{monitor.RoutingOnly()}, start: start, registered: s.network != nil}
+	source := serverSource{config: s.monitor, start: start, registered: s.network != nil}
 	own := s.router.Config.Clone()
 	if source.registered {
 		// A dialer may need values from the application's context, which the source's own connections would lack.
 		own.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 			return s.network.dial(withValues{ctx, start.caller}, network, address)
 		}
-		source.options = append(source.options, monitor.WithDialer(own.DialFunc))
+		source.options.Dial = own.DialFunc
 	}
 	source.logins = &loginCheck{base: own, servers: s.monitor.Servers, registered: source.registered}
-	m, unannounced, err := firstMonitor(s.monitor, source.options...)
+	m, unannounced, err := firstMonitor(s.monitor, source.options)
 	source.first, source.learner = m, &timingLearner{ask: askServers(own), latest: unannounced}
 	return source, err
 }
 
 // serverSource reads the servers with a passive monitor, which it replaces when the monitors announce another timing.
 type serverSource struct {
-	config  monitor.Config
-	options []monitor.Option
-	first   *monitor.Monitor
+	config  watch.Config
+	options watch.Options
+	first   *watch.Watcher
 	logins  *loginCheck
 	start   *startup
 	learner *timingLearner
@@ -72,7 +73,7 @@ func (s serverSource) Watch(ctx context.Context, publish func(routing.View)) {
 }
 
 // follow runs a monitor until ctx ends or its timing turns out to be wrong, and returns the one to run next.
-func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish func(routing.View)) (next *monitor.Monitor) {
+func (s serverSource) follow(ctx context.Context, m *watch.Watcher, publish func(routing.View)) (next *watch.Watcher) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, stop := context.WithCancel(ctx)
@@ -89,8 +90,10 @@ func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish fu
 		}
 		full := m.View()
 		if t, known := s.learner.observe(ctx, full); known && t != presence.TimingOf(m.Timing()) {
-			// New refuses a timing that no monitor can have.
-			if next, _ = monitor.New(withTiming(s.config, t), append(slices.Clip(s.options), monitor.InPlaceOf(m))...); next != nil {
+			options := s.options
+			options.InPlaceOf = m
+			// NewPassive refuses a timing that no monitor can have.
+			if next, _ = watch.NewPassive(withTiming(s.config, t), options); next != nil {
 				stop()
 				return
 			}
@@ -117,27 +120,27 @@ func (s serverSource) follow(ctx context.Context, m *monitor.Monitor, publish fu
 }
 
 // awaitsLookup reports whether a lookup has outlasted the probe of a server, and the next probe may get its answer.
-func (s serverSource) awaitsLookup(v monitor.View) bool {
-	return !s.registered && slices.ContainsFunc(v.Servers, func(server monitor.ServerView) bool {
+func (s serverSource) awaitsLookup(v view.View) bool {
+	return !s.registered && slices.ContainsFunc(v.Servers, func(server view.ServerView) bool {
 		return server.Evidence == topology.NameResolution.String() && dialer.System.MayResolve(server.Address)
 	})
 }
 
 // verifying reports whether a monitor that has run for some time may still be about to trust a primary lock. It cannot
 // tell a live lock from a stale one until the holder has been active, or has outlasted its wait_timeout.
-func verifying(v monitor.View, running time.Duration) bool {
+func verifying(v view.View, running time.Duration) bool {
 	t := v.Monitor.Timing
-	published := func(s monitor.ServerView) bool { return s.PrimaryLockOwner != nil && s.ReadOnly != nil && !*s.ReadOnly }
+	published := func(s view.ServerView) bool { return s.PrimaryLockOwner != nil && s.ReadOnly != nil && !*s.ReadOnly }
 	return running.Milliseconds() < t.TimeoutMS+t.WaitTimeoutMS+t.IntervalMS && slices.ContainsFunc(v.Servers, published)
 }
 
-func notAsked(s monitor.ServerView) bool { return s.Evidence == topology.NotAsked.String() }
+func notAsked(s view.ServerView) bool { return s.Evidence == topology.NotAsked.String() }
 
 // grantStatement finds the statement in a remedy, whose other words are for the operator of a monitor.
 var grantStatement = regexp.MustCompile(`GRANT [^;]+`)
 
 // mistakeIn returns what the DSN or the account lacks. A failure of the cluster is no mistake: it may pass.
-func mistakeIn(v monitor.View) error {
+func mistakeIn(v view.View) error {
 	var grants []string
 	for _, f := range v.Faults {
 		if f.Code == topology.CodeMissingPrivilege {
@@ -153,7 +156,7 @@ func mistakeIn(v monitor.View) error {
 			return fmt.Errorf("the primary lock on %s is held by the account %q: if that is the monitors' account, set lockstepUser=%[2]s", s.Name, o.User)
 		}
 	}
-	if slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.Evidence == topology.Answered.String() }) {
+	if slices.ContainsFunc(v.Servers, func(s view.ServerView) bool { return s.Evidence == topology.Answered.String() }) {
 		return nil
 	}
 	var failures []string

@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/locks"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
+	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -21,23 +22,23 @@ var (
 	// monitor that has just lost the server lock cannot be read. Monitors usually have initTiming or the defaults, so
 	// fallbackTiming has the shorter lease of the former, and distrusts a stale lock for as long as the latter.
 	fallbackTiming = presence.Timing{
-		Interval: initTiming.Interval, Timeout: initTiming.Timeout, WaitTimeout: monitor.DefaultInterval + 2*monitor.DefaultTimeout,
+		Interval: initTiming.Interval, Timeout: initTiming.Timeout, WaitTimeout: watch.DefaultInterval + 2*watch.DefaultTimeout,
 	}
 )
 
 // firstMonitor returns the monitor to start with, and the timing to use if the servers announce none.
-func firstMonitor(c monitor.Config, options ...monitor.Option) (m *monitor.Monitor, unannounced presence.Timing, err error) {
+func firstMonitor(c watch.Config, options watch.Options) (m *watch.Watcher, unannounced presence.Timing, err error) {
 	if c.Interval == 0 && c.Timeout == 0 {
-		m, err = monitor.New(withTiming(c, initTiming), options...)
+		m, err = watch.NewPassive(withTiming(c, initTiming), options)
 		return m, fallbackTiming, err
 	}
-	if m, err = monitor.New(c, options...); err != nil {
+	if m, err = watch.NewPassive(c, options); err != nil {
 		return nil, unannounced, err
 	}
 	return m, presence.TimingOf(m.Timing()), nil
 }
 
-func withTiming(c monitor.Config, t presence.Timing) monitor.Config {
+func withTiming(c watch.Config, t presence.Timing) watch.Config {
 	c.Interval, c.Timeout, c.WaitTimeoutFloor = t.Interval, t.Timeout, t.WaitTimeout
 	return c
 }
@@ -87,7 +88,7 @@ type timingLearner struct {
 }
 
 // observe returns the timing of the monitor that publishes the primary, or is about to be believed.
-func (l *timingLearner) observe(ctx context.Context, v monitor.View) (t presence.Timing, known bool) {
+func (l *timingLearner) observe(ctx context.Context, v view.View) (t presence.Timing, known bool) {
 	before, timeout := l.publishers, time.Duration(v.Monitor.Timing.TimeoutMS)*time.Millisecond
 	l.publishers = map[publisher]announced{}
 	var chosen announced

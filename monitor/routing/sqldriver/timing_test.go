@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
@@ -22,7 +23,7 @@ import (
 func TestTimingWithoutAnAnnouncement(t *testing.T) {
 	s, err := parseDSN("app@tcp(a,b)/shop")
 	require.NoError(t, err)
-	_, unannounced, err := firstMonitor(s.monitor)
+	_, unannounced, err := firstMonitor(s.monitor, watch.Options{})
 	require.NoError(t, err)
 	m, err := monitor.New(withTiming(s.monitor, unannounced))
 	require.NoError(t, err)
@@ -34,7 +35,7 @@ func TestTimingWithoutAnAnnouncement(t *testing.T) {
 	}
 	s, err = parseDSN("app@tcp(a,b)/shop?lockstepInterval=5s")
 	require.NoError(t, err)
-	_, unannounced, err = firstMonitor(s.monitor)
+	_, unannounced, err = firstMonitor(s.monitor, watch.Options{})
 	require.NoError(t, err)
 	require.Equal(t, presence.Timing{Interval: 5 * time.Second, Timeout: monitor.DefaultTimeout, WaitTimeout: 11 * time.Second}, unannounced)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/accounts/passwordhash"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -167,7 +168,7 @@ func (s *session) account(ctx context.Context, w wantedAccount) (a Account, err 
 	if err != nil && !inspect.Forbidden(err) {
 		return a, err
 	}
-	a.User = accounts.ParseUser(rows, &s.facts.Server.Server, w.user, w.password.Reveal())
+	a.User = accounts.ParseUser(rows, &s.facts.Server.Server, w.user, w.password.Reveal(), passwordhash.Match)
 	conn, err := inspect.Open(ctx, s.cluster.logins[s.facts.Name].As(w.user, w.password))
 	if err != nil {
 		if a.Refusal = err; len(a.Hosts) == 0 || inspect.LoginRefused(err) {
