@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -148,4 +149,16 @@ func TestDirectFollowsAPrimary(t *testing.T) {
 	var out, errs bytes.Buffer
 	require.Equal(t, exitOK, run(ctx, []string{"primary", "--direct", "--config", path}, nil, &out, &errs), errs.String())
 	require.Contains(suite.Safety(t), out.String(), c.Servers[0].Addr())
+}
+
+// lockstepctl finds this fault itself, after the monitor has diagnosed its view.
+func TestDirectExplainsItsOwnFaults(t *testing.T) {
+	s := testdb.New(t, testdb.Options{})
+	s.MustExec(t, "CREATE USER lockstep IDENTIFIED BY '...'", "GRANT ALL ON *.* TO lockstep")
+	server := "server=[{name='s1', address='" + s.Addr() + "'}]"
+	file := privateFile(t, "[cluster.main]\nuser='lockstep'\npassword='...'\ninterval='100ms'\n"+server)
+	r := ctl(t, "explain", "--direct", "--config", file, "-o", "json")
+	var e struct{ Diagnoses []monitor.Diagnosis }
+	require.NoError(t, json.Unmarshal([]byte(r.stdout), &e), r.stderr)
+	require.Contains(t, fmt.Sprint(e.Diagnoses), "has the placeholder password")
 }
