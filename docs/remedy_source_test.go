@@ -28,8 +28,8 @@ func remedyTexts(t *testing.T) map[string][]string {
 	}
 	out := map[string][]string{}
 	for dir, files := range packages {
-		params := parameters(files)
-		inspect(files, func(ast.Node) {}) // for the types of elements
+		params := parameters(slices.Concat(files, packages["monitor/internal/view"])) // other packages look faults up by code there
+		inspect(files, func(ast.Node) {})                                             // for the types of elements
 		for _, file := range files {
 			for _, decl := range file.Decls {
 				scopes := []definitions{assigned(decl), own[dir], exported}

@@ -85,7 +85,7 @@ func filter(which ...int) change {
 
 func TestBlockers(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/reference/codes.md")
+	page, err := os.ReadFile("../../../docs/reference/codes.md")
 	require.NoError(t, err)
 	lastIsAsynchronous := func(in *Input, s servers) {
 		s[len(s)-1].SemiSync.ReplicaOn = false
