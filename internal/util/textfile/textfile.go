@@ -71,7 +71,7 @@ func Decode(raw []byte, limit int) (string, error) {
 func checkDecoded(text string, raw []byte) error {
 	switch {
 	case strings.ContainsRune(text, 0):
-		return errors.New("it has a NUL byte, so it is probably UTF-16 without a byte order mark, or UTF-32: save it as UTF-8")
+		return errors.New("it has a NUL byte, so it is binary, UTF-32, or UTF-16 without a byte order mark: save it as UTF-8")
 	case strings.Contains(text, "\ufffd") && !bytes.Contains(raw, []byte("\ufffd")): // the decoder has replaced something
 		return errors.New("it is truncated or malformed UTF-16: save it as UTF-8")
 	case strings.HasPrefix(text, "\ufeff"):

@@ -45,7 +45,7 @@ func TestDecodeKeepsOtherBytes(t *testing.T) {
 }
 
 func TestDecodeRefusesWhatWouldBeMisread(t *testing.T) {
-	const unmarked = "probably UTF-16 without a byte order mark, or UTF-32: save it as UTF-8"
+	const unmarked = "binary, UTF-32, or UTF-16 without a byte order mark: save it as UTF-8"
 	for name, tc := range map[string]struct{ raw, want string }{
 		"UTF-16 LE without a mark": {string(inUTF16(binary.LittleEndian, "pw")), unmarked},
 		"UTF-16 BE without a mark": {string(inUTF16(binary.BigEndian, "pw")), unmarked},
