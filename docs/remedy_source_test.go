@@ -28,8 +28,9 @@ func remedyTexts(t *testing.T) map[string][]string {
 	}
 	out := map[string][]string{}
 	for dir, files := range packages {
-		params := parameters(slices.Concat(files, packages["monitor/internal/view"])) // other packages look faults up by code there
-		inspect(files, func(ast.Node) {})                                             // for the types of elements
+		// Other packages look a fault up with the functions of package view.
+		params := parameters(slices.Concat(files, packages["monitor/internal/view"]))
+		inspect(files, func(ast.Node) {}) // for the types of elements
 		for _, file := range files {
 			for _, decl := range file.Decls {
 				scopes := []definitions{assigned(decl), own[dir], exported}

@@ -76,7 +76,9 @@ func (c *apiComparison) same(old, now types.Type) bool {
 	if oldShape != nowShape {
 		return false
 	}
-	if oldShape == ownType && !c.succeeds(old.(*types.Named).Origin(), now.(*types.Named).Origin()) {
+	oldNamed, _ := old.(*types.Named)
+	nowNamed, _ := now.(*types.Named)
+	if oldShape == ownType && !c.succeeds(oldNamed.Origin(), nowNamed.Origin()) {
 		return false
 	}
 	return slices.EqualFunc(oldParts, nowParts, c.same)

@@ -63,7 +63,9 @@ func (r release) build(t *testing.T) binaries.Tree {
 	root := r.source(t)
 	build := func() (binaries.Tree, error) { return binaries.Build(context.Background(), root) }
 	once, _ := builds.LoadOrStore(root, sync.OnceValues(build))
-	tree, err := once.(func() (binaries.Tree, error))()
+	buildOnce, ok := once.(func() (binaries.Tree, error))
+	require.True(t, ok)
+	tree, err := buildOnce()
 	require.NoError(t, err)
 	return tree
 }

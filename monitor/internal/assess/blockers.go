@@ -83,7 +83,9 @@ func voteRemedy(in *Input, name string) string {
 
 func primaryBlockers(in *Input) (out []readiness.Blocker) {
 	p, s := in.primary(), &in.Sight
-	add := func(code, text, remedy string) { out = append(out, readiness.Blocker{code, p.Name, text, remedy}) }
+	add := func(code, text, remedy string) {
+		out = append(out, readiness.Blocker{Code: code, Server: p.Name, Text: text, Remedy: remedy})
+	}
 	if p.Maintenance {
 		add("primary_in_maintenance", "the primary "+p.Name+" is in maintenance and is not replaced", "lockstepctl maintenance clear "+p.Name)
 	}
@@ -114,16 +116,17 @@ func serverBlockers(in *Input) (out []readiness.Blocker) {
 	for i := range in.Sight.Servers {
 		s := &in.Sight.Servers[i]
 		if s.Evidence == topology.Unparsed {
-			out = append(out, readiness.Blocker{codeProbeFailed, s.Name, s.Name + " has an " + s.Why(),
-				"see docs/runbooks/unreadable-status.md"})
+			out = append(out, readiness.Blocker{Code: codeProbeFailed, Server: s.Name, Text: s.Name + " has an " + s.Why(),
+				Remedy: "see docs/runbooks/unreadable-status.md"})
 			continue
 		}
 		if i == in.Sight.Primary || s.SameAs != "" {
 			continue
 		}
 		if !s.Up() && !s.Evidence.Down() && s.Evidence != topology.ShuttingDown {
-			out = append(out, readiness.Blocker{codeReplicaUnobserved, s.Name,
-				s.Name + " may be receiving transactions that the monitor cannot see: " + s.Why(), "let the monitor log in to " + s.Name})
+			out = append(out, readiness.Blocker{Code: codeReplicaUnobserved, Server: s.Name,
+				Text:   s.Name + " may be receiving transactions that the monitor cannot see: " + s.Why(),
+				Remedy: "let the monitor log in to " + s.Name})
 		}
 		out = append(out, relayLogSpaceBlockers(s)...)
 	}

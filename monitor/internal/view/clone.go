@@ -36,6 +36,7 @@ func (s *ServerView) unshare() {
 	s.Replication = CloneEach(s.Replication, func(r *ReplicationView) { r.SecondsBehind = ClonePointer(r.SecondsBehind) })
 }
 
+// ClonePointer returns a pointer to a copy, or nil for nil.
 func ClonePointer[T any](p *T) *T {
 	if p == nil {
 		return nil
@@ -43,6 +44,7 @@ func ClonePointer[T any](p *T) *T {
 	return new(*p)
 }
 
+// CloneEach copies a list, and lets unshare copy what each element refers to.
 func CloneEach[T any](list []T, unshare func(*T)) []T {
 	list = slices.Clone(list)
 	for i := range list {
