@@ -55,7 +55,8 @@ func TestStatus(t *testing.T) {
 		"faults": {[]monitor.View{shop(t)}, 1,
 			"WARNING shop: the primary is s1, 4 of 5 servers run, writes continue, a failover would work. s3 is 43s behind the primary. "},
 		"paused": {[]monitor.View{paused}, 1,
-			"WARNING shop: the primary is s1, 1 of 1 servers run, writes continue, not ready for a failover. Automatic operations are paused. "},
+			"WARNING shop: the primary is s1, 1 of 1 servers run, writes continue, not ready for a failover. " +
+				"Automatic operations are paused. "},
 		"disk full":  {[]monitor.View{full}, 2, "CRITICAL shop: writes are blocked on the primary s1, 1 of 1 servers run. Its disk is full. Writes are blocked. Free space\n"},
 		"no primary": {[]monitor.View{broken}, 2, "CRITICAL shop: no primary, 4 of 5 servers run. "},
 		"none":       {nil, 3, "UNKNOWN: lockstepd monitors no cluster\n"},

@@ -68,7 +68,8 @@ func TestOnlyALastingSlowdownRaisesTheEstimate(t *testing.T) {
 func TestForecastForAStoppedApplier(t *testing.T) {
 	t.Parallel()
 	outage := func(d *Detector, after time.Duration, applied, sql string) time.Duration {
-		s := Sight{Cluster: cluster(server(1), replica(2, 1, received("0-1-1000"), threads("Yes", sql))), Timing: timing(t), Policy: policy()}
+		s := Sight{Cluster: cluster(server(1), replica(2, 1, received("0-1-1000"), threads("Yes", sql))), Timing: timing(t),
+			Policy: policy()}
 		s.Servers[0].BinlogPos, s.Policy.TrustEvidence = position("0-1-1000"), true
 		r := &s.Servers[1]
 		r.SentAt, r.SlavePos, r.Replication[0].SecondsBehind = start+after, position(applied), topology.No
@@ -86,7 +87,8 @@ func TestForecastForAStoppedApplier(t *testing.T) {
 func TestRemedyBeforeTheFailure(t *testing.T) {
 	t.Parallel()
 	for code, x := range map[string]struct{ refused, want string }{
-		evidence.CodeRelayLogLost:     {"bring s1 back, which has them, ", "wait until the replicas have caught up with s1, and start their replication if it is stopped"},
+		evidence.CodeRelayLogLost: {"bring s1 back, which has them, ",
+			"wait until the replicas have caught up with s1, and start their replication if it is stopped"},
 		evidence.CodeReplicaAheadDown: {"bring s3 back", "bring s3 back"},
 	} {
 		require.Equal(t, x.want, beforeTheFailure(operation.Refusal{Code: code, Remedy: x.refused}, "s1"), code)

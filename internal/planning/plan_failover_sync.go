@@ -43,7 +43,8 @@ func (f *failoverPlanner) relaxSync(s topology.Server, upTo gtid.Position) (befo
 	relax := statement{sql: []string{serversql.RelaxSyncBinlogUntil(upTo.String(), limit)}, async: true, patience: stopPatience}
 	s.Durability.Relaxed = true
 	return []Step{
-		newStep("relax sync_binlog", s.Name, limit+asyncLimit, s.Name+" does not sync its binary log until it has caught up", relax).asOptional(),
+		newStep("relax sync_binlog", s.Name, limit+asyncLimit, s.Name+" does not sync its binary log until it has caught up",
+			relax).asOptional(),
 	}, f.awaitSync(s)
 }
 

@@ -36,7 +36,8 @@ func (w *switchoverPlanner) checkBackups() {
 			"a dump or another session has locked %s, which could replicate from %s only after that", from, w.to.Name)
 	} else if work.Backup && !work.BackupUncertain {
 		k.doubt("backup", "wait until it has ended, or override: a privileged account's backup is then killed, and any other "+
-			"leaves privileged accounts free to commit", "a backup is running on %s (BACKUP STAGE), so commits cannot be blocked there", from)
+			"leaves privileged accounts free to commit", "a backup is running on %s (BACKUP STAGE), so commits cannot be blocked there",
+			from)
 	}
 	for _, c := range work.Running {
 		switch {
@@ -96,7 +97,8 @@ func (w *switchoverPlanner) checkSchemaChanges() {
 			from, strings.Join(work.Copies, ", "))
 	case alter.Running > w.b.p.SwitchoverTimeout:
 		k.doubt("schema_change", fmt.Sprintf("wait until it has ended, or KILL %d", alter.ID),
-			"a schema change has been running on %s for %v, and keeps it from becoming read-only: %s", from, alter.Running.Round(time.Second), alter)
+			"a schema change has been running on %s for %v, and keeps it from becoming read-only: %s", from,
+			alter.Running.Round(time.Second), alter)
 	}
 }
 

@@ -253,7 +253,12 @@ func badSteps(c Cluster, p operation.Policy, plan Plan) string {
 	if plan.donor != "" {
 		return badCatchUp(c, plan)
 	}
-	l := c.linkFrom(c.Index(plan.To), c.Primary)
+	return badRelayLog(c, p, plan)
+}
+
+// badRelayLog checks the steps before a promotion without a donor.
+func badRelayLog(c Cluster, p operation.Policy, plan Plan) string {
+	l, turn := c.linkFrom(c.Index(plan.To), c.Primary), len(plan.Steps)-1
 	if p.RelayLog == operation.RelayLogProceed && gtid.Backlog(l.Received, c.Servers[c.Index(plan.To)].CurrentPos) > 0 {
 		return ""
 	}

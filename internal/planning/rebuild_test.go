@@ -179,7 +179,8 @@ func TestRebuildPlans(t *testing.T) {
 			begun(operation.Copied)(f)
 			f.History.Oldest = position("0-1-95")
 		}},
-		"rebuild_clone": {servers: list(server(1, executed(oneUUID, oneUUID+":1-9")), replica(2, 1, executed(twoUUID, oneUUID+":1-9"), looked)), policy: cloned, request: Request{To: "s2"}},
+		"rebuild_clone": {servers: list(server(1, executed(oneUUID, oneUUID+":1-9")),
+			replica(2, 1, executed(twoUUID, oneUUID+":1-9"), looked)), policy: cloned, request: Request{To: "s2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -359,8 +360,9 @@ func TestRebuildIsNotAllowed(t *testing.T) {
 			c.server("s3").Replication[0].Received = position("0-1-105")
 			c.server("s3").Evidence = topology.Refused
 		}, mend: func(c *copies) { c.frozen = false }},
-		"somebody replicates from it": {spoil: func(c *copies) { c.server("s2").Replication[0].Host = "10.0.0.3" }, never: "s2 replicates from s3"},
-		"majority lost":               {spoil: func(c *copies) { c.refuse2() }, never: "the majority is gone"},
+		"somebody replicates from it": {spoil: func(c *copies) { c.server("s2").Replication[0].Host = "10.0.0.3" },
+			never: "s2 replicates from s3"},
+		"majority lost": {spoil: func(c *copies) { c.refuse2() }, never: "the majority is gone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -457,7 +459,8 @@ func TestRebuildFails(t *testing.T) {
 	require.Equal(t, "Yes", c.server("s3").Replication[0].IO, "it does not replicate any more")
 
 	// A new binary log can use numbers that the one before had.
-	c, r = copyingTo(t, nil, server(1), replica(2, 1), server(3, looked, readOnly, func(s *topology.Server) { s.BinlogState = state("0-1-90,0-3-95") }))
+	c, r = copyingTo(t, nil, server(1), replica(2, 1),
+		server(3, looked, readOnly, func(s *topology.Server) { s.BinlogState = state("0-1-90,0-3-95") }))
 	c.p.Asks = true
 	c.finishes("0-1-90")
 	finish := c.onAllow
@@ -488,7 +491,8 @@ func TestRebuildGoesOn(t *testing.T) {
 	c.driven(r, nil)
 	require.Equal(t, operation.Done, r.Record.Outcome, "%+v", r.Record)
 	require.Empty(t, c.begins, "nothing is copied twice")
-	require.Contains(t, strings.Join(c.sent(0), "\n"), "s3: RESET MASTER; SET GLOBAL gtid_binlog_state='0-1-90'; SET GLOBAL gtid_slave_pos='0-1-90'\n")
+	require.Contains(t, strings.Join(c.sent(0), "\n"),
+		"s3: RESET MASTER; SET GLOBAL gtid_binlog_state='0-1-90'; SET GLOBAL gtid_slave_pos='0-1-90'\n")
 	require.Equal(t, []operation.Phase{operation.Over}, slices.Compact(c.notes))
 }
 

@@ -22,7 +22,8 @@ func (n nonePrepared) poll(x *execution) result {
 	reply := workload.Reply{Tables: a.Tables, Err: a.Err, Code: a.Code}
 	switch count, err := workload.Prepared(reply, func(sql string) []sqlrows.Table { return ask(sql).Tables }); {
 	case count > 0:
-		return fail(fmt.Errorf("%d XA transactions are prepared, which no other server would receive: commit them or roll them back", count))
+		return fail(fmt.Errorf("%d XA transactions are prepared, which no other server would receive: "+
+			"commit them or roll them back", count))
 	case err != nil:
 		return fail(err)
 	}

@@ -40,7 +40,8 @@ type Pending struct {
 var (
 	stopReplica  = regexp.MustCompile(`(?i)^STOP (SLAVE|REPLICA)`)
 	startReplica = regexp.MustCompile(`(?i)^START (SLAVE|REPLICA)`)
-	beforeStart  = regexp.MustCompile(`(?i)^((START|STOP|RESET) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL (rpl_semi_sync|gtid_))`)
+	beforeStart  = regexp.MustCompile(
+		`(?i)^((START|STOP|RESET) (SLAVE|REPLICA)|CHANGE (MASTER|REPLICATION)|SET GLOBAL (rpl_semi_sync|gtid_))`)
 	setReadOnly  = regexp.MustCompile(`(?i)^SET .*GLOBAL (super_)?read_only=(1|IF)`)
 	singleThread = regexp.MustCompile(`^[^;]*\b(IO|SQL)_THREAD\b`)
 )

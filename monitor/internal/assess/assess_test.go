@@ -134,7 +134,8 @@ func TestBlockers(t *testing.T) {
 		"TLS options in use":         {input(t, 3, wantsTLS, usesTLS), ""},
 		"a stranger acknowledges":    {input(t, 3, func(in *Input, _ servers) { in.UnknownAcknowledgers = 1 }), "unknown_acknowledger"},
 		"the primary in maintenance": {input(t, 3, func(_ *Input, s servers) { s[0].Maintenance = true }), "primary_in_maintenance"},
-		"a replica denies access":    {input(t, 5, func(_ *Input, s servers) { s[4].Evidence = topology.AccessDenied }), "replica_unobserved"},
+		"a replica denies access": {input(t, 5, func(_ *Input, s servers) { s[4].Evidence = topology.AccessDenied }),
+			"replica_unobserved"},
 	} {
 		v, _ := Readiness(x.in)
 		var codes []string

@@ -50,7 +50,8 @@ func quorumBlockers(in *Input) []readiness.Blocker {
 		remedy = "start " + name + " or another voting server, or make one reachable"
 	}
 	return []readiness.Blocker{{Code: "no_quorum", Remedy: remedy,
-		Text: fmt.Sprintf("without %s no monitor has a majority: %d of %d votes are left, and %s needs %d", name, t.Free, t.Total, t.Mode, t.Needed)}}
+		Text: fmt.Sprintf("without %s no monitor has a majority: %d of %d votes are left, and %s needs %d", name, t.Free, t.Total, t.Mode,
+			t.Needed)}}
 }
 
 // unsteadyVoteBlockers names the servers that lose their locks again and again, if the majority needs them: it would never settle.
@@ -87,7 +88,8 @@ func primaryBlockers(in *Input) (out []readiness.Blocker) {
 		out = append(out, readiness.Blocker{Code: code, Server: p.Name, Text: text, Remedy: remedy})
 	}
 	if p.Maintenance {
-		add("primary_in_maintenance", "the primary "+p.Name+" is in maintenance and is not replaced", "lockstepctl maintenance clear "+p.Name)
+		add("primary_in_maintenance", "the primary "+p.Name+" is in maintenance and is not replaced",
+			"lockstepctl maintenance clear "+p.Name)
 	}
 	if f := p.ClosedBinlog(); f.Code != "" {
 		out = append(out, blocker(p.Name, f))

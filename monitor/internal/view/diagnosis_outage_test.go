@@ -76,7 +76,8 @@ func TestOutageText(t *testing.T) {
 	refused := func(v *View) {
 		failed(v, failover.Gate{Cooldown: "blocked"})
 		v.Operations.Next, v.Operations.Why, v.facts.Refusal = "", "s2 has restarted", "relay_log_lost"
-		v.Readiness.Blockers = append(v.Readiness.Blockers, readiness.Blocker{Code: "relay_log_lost", Text: v.Operations.Why, Remedy: "start s1"})
+		v.Readiness.Blockers = append(v.Readiness.Blockers,
+			readiness.Blocker{Code: "relay_log_lost", Text: v.Operations.Why, Remedy: "start s1"})
 	}
 	const minority = "This monitor offers no primary. This monitor reaches 1 of 3 votes, and a majority needs 2. " +
 		"If the other servers run, another monitor may still serve a primary. "
@@ -86,7 +87,9 @@ func TestOutageText(t *testing.T) {
 	const unacknowledged = "Each commit on s1 waits for a replica to acknowledge it, and no replica is connected. " +
 		"A failover would not help. "
 	for want, change := range map[string]func(*View){
-		down + none + "A failover is pending: countdown. Wait. If no failover starts, see docs/runbooks/no-failover.md": func(v *View) { failed(v, failover.Gate{}) },
+		down + none + "A failover is pending: countdown. Wait. If no failover starts, see docs/runbooks/no-failover.md": func(v *View) {
+			failed(v, failover.Gate{})
+		},
 		down + none + "No failover starts, because it is blocked. Let the failover start: lockstepctl ack": func(v *View) {
 			failed(v, failover.Gate{Cooldown: "it is blocked"})
 		},
@@ -157,7 +160,8 @@ func TestOutageText(t *testing.T) {
 		},
 		"s2 has stopped. " + blocked + unacknowledged + "START SLAVE on s2": func(v *View) {
 			alive(v)
-			v.Faults = []FaultView{commitsWait, {Code: topology.CodeNotReplicating, Server: "s2", Text: "s2 has stopped", Remedy: "START SLAVE on s2"}}
+			v.Faults = []FaultView{commitsWait,
+				{Code: topology.CodeNotReplicating, Server: "s2", Text: "s2 has stopped", Remedy: "START SLAVE on s2"}}
 		},
 		"s2 is down (connection refused). " + blocked + unacknowledged + "Start s2, or repair the network to it.": func(v *View) {
 			alive(v)
@@ -167,7 +171,8 @@ func TestOutageText(t *testing.T) {
 		v := View{Reason: "why", Tick: 1, facts: Facts{Deadline: time.Hour, Lease: time.Hour, Outage: OutageFacts{Primary: "s1"}},
 			Monitor:    MonitorView{Primary: true, Role: election.Primary, Majority: election.Tally{Running: 1, Total: 3, Needed: 2}},
 			Operations: OperationsView{Next: "s2"}, Readiness: readiness.Blocked(), Servers: []ServerView{
-				{Name: "s1", Evidence: topology.Refused.String(), Votes: 1}, {Name: "s2", Evidence: topology.Answered.String(), Source: "s1", Votes: 1},
+				{Name: "s1", Evidence: topology.Refused.String(), Votes: 1},
+				{Name: "s2", Evidence: topology.Answered.String(), Source: "s1", Votes: 1},
 			}}
 		change(&v)
 		v = v.at(time.Second)

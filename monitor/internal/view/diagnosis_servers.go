@@ -41,14 +41,16 @@ func (v diagnoser) diagnoseServer(s *ServerView) (d Diagnosis) {
 	case s.facts.FalseWitness:
 		d = diagnoseFalseWitness(s.Name)
 	case slices.Contains(s.State, topology.LabelMaintenance):
-		d = Diagnosis{Code: "maintenance", Happened: s.Name + " is in maintenance" + s.Maintenance.Suffix() + ".", Means: "It gets no clients, and is not promoted."}
+		d = Diagnosis{Code: "maintenance", Happened: s.Name + " is in maintenance" + s.Maintenance.Suffix() + ".",
+			Means: "It gets no clients, and is not promoted."}
 		if s.mayBeMeantAsWitness() {
 			d.Happened += " If it is only there to vote, set witness = true for it, and do not end the maintenance."
 		}
 		v.command(&d, "when the work is done, end the maintenance", "lockstepctl maintenance clear "+human.ShellWord(s.Name))
 	case problems.Has(replica.Rebuilding):
 		if !v.hasFault(s.Name, codeRebuildUnfinished) {
-			d = Diagnosis{Code: "rebuilding", Happened: "The data of " + s.Name + " is being repaired.", Means: "The server is not used meanwhile.", Action: "Wait."}
+			d = Diagnosis{Code: "rebuilding", Happened: "The data of " + s.Name + " is being repaired.",
+				Means: "The server is not used meanwhile.", Action: "Wait."}
 			v.referToPrimaryMonitor(&d)
 		}
 	case s.silent():
@@ -57,7 +59,8 @@ func (v diagnoser) diagnoseServer(s *ServerView) (d Diagnosis) {
 		}
 	case v.keptOut(s.Name):
 	case v.Standby != nil && s.detached():
-		d = Diagnosis{Code: topology.CodeNotReplicating, Happened: s.Name + " does not replicate.", Action: "Start or repair its replication."}
+		d = Diagnosis{Code: topology.CodeNotReplicating, Happened: s.Name + " does not replicate.",
+			Action: "Start or repair its replication."}
 	case !v.isPrimary(s) && s.detached():
 		d = v.diagnoseDetached(s)
 	case problems.Has(replica.Lagging):

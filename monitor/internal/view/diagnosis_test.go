@@ -11,10 +11,12 @@ import (
 
 // workingView has the primary s1 and two healthy replicas.
 func workingView() View {
-	v := View{Primary: &Endpoint{Name: "s1"}, Readiness: readiness.Blocked(), Operations: OperationsView{AutoFailover: true, AutoRejoin: true}}
+	v := View{Primary: &Endpoint{Name: "s1"}, Readiness: readiness.Blocked(),
+		Operations: OperationsView{AutoFailover: true, AutoRejoin: true}}
 	v.Servers = []ServerView{{Name: "s1", Evidence: topology.Answered.String(), State: []string{topology.LabelPrimary}, Votes: 1}}
 	for _, name := range []string{"s2", "s3"} {
-		v.Servers = append(v.Servers, ServerView{Name: name, Evidence: topology.Answered.String(), State: []string{topology.LabelReplica}, Votes: 1, Source: "s1"})
+		v.Servers = append(v.Servers, ServerView{Name: name, Evidence: topology.Answered.String(), State: []string{topology.LabelReplica},
+			Votes: 1, Source: "s1"})
 	}
 	return v
 }
@@ -31,7 +33,8 @@ func TestMaintenanceWarningSuggestsTheWitnessRole(t *testing.T) {
 
 func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 	t.Parallel()
-	const atRisk, ready = " Writes continue, but the cluster may not survive a failure of s1. ", " Writes continue, and a failover would still work. "
+	const atRisk = " Writes continue, but the cluster may not survive a failure of s1. "
+	const ready = " Writes continue, and a failover would still work. "
 	block := func(v *View, codes ...string) {
 		for _, code := range codes {
 			v.Readiness = v.Readiness.With(readiness.Blocker{Code: code, Text: "there is " + code, Remedy: "mend it"})

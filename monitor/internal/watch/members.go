@@ -68,7 +68,8 @@ func deriveWith(given Config, l members.List, dial dialer.Func) (Setup, error) {
 // list returns the configured servers as version 0.
 func (c Config) list() (l members.List) {
 	for _, s := range c.Servers {
-		m := members.Member{Name: s.Name, Address: s.Address, PrivateAddress: s.PrivateAddress, Votes: 1, Promotion: string(s.Promotion), Site: s.Site}
+		m := members.Member{Name: s.Name, Address: s.Address, PrivateAddress: s.PrivateAddress, Votes: 1, Promotion: string(s.Promotion),
+			Site: s.Site}
 		if s.NoVote {
 			m.Votes = 0
 		}
@@ -89,7 +90,8 @@ func (c Config) withList(l members.List) Config {
 		s := ServerConfig{Name: m.Name, Address: m.Address, PrivateAddress: m.PrivateAddress, Promotion: topology.Promotion(m.Promotion),
 			Site: m.Site, TLS: added.TLS, TLSOptional: added.TLSOptional}
 		options[m.Name] = added.ReplicationTLS
-		if i := slices.IndexFunc(own, func(o ServerConfig) bool { return o.Name == m.Name && m.Matches(o.Address, o.PrivateAddress) }); i >= 0 {
+		same := func(o ServerConfig) bool { return o.Name == m.Name && m.Matches(o.Address, o.PrivateAddress) }
+		if i := slices.IndexFunc(own, same); i >= 0 {
 			s, options[m.Name] = own[i], c.Policy.ReplicationTLSOptions[m.Name]
 		}
 		s.NoVote, s.Witness = m.Votes == 0, s.Witness || m.Witness

@@ -103,8 +103,9 @@ func New(cfg Config, o Options, newActor func(*Watcher) Actor) (*Watcher, error)
 			return nil, err
 		}
 	}
+	instance := max(rand.Uint32(), 1) //nolint:gosec // it tells processes apart, and is no secret
 	w := &Watcher{
-		Parts:  Parts{Setup: d, RoutingOnly: routingOnly, instance: max(rand.Uint32(), 1)},
+		Parts:  Parts{Setup: d, RoutingOnly: routingOnly, instance: instance},
 		timing: d.Timing, cluster: d.Config.Cluster, sink: logsink.Guard(zerolog.Nop()), dial: o.Dial, stopped: make(chan struct{}),
 		clock: cmp.Or[seam.Clock](o.StandIns.Clock, newRealClock()), standIn: o.StandIns.Fleet, resizable: true,
 		doubts: doubts{host: validate.Host, ownRebuilder: o.Rebuilder != nil},
