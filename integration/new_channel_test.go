@@ -38,6 +38,26 @@ func TestNewChannelThatOnlyReceivesSurvivesAFailover(t *testing.T) {
 	nothingLost(t, w, byName(t, c, v.Primary.Name))
 }
 
+// The failover stops the IO thread of s3, which discards nothing.
+func TestNewChannelThatOnlyReceivesLetsAHungPrimaryBeReplaced(t *testing.T) {
+	t.Parallel()
+	c := prepared(t, 3)
+	p, s3 := c.Servers[0], c.Servers[2]
+	m := leader(t, configOf(c))
+	w := writing(t, c, m)
+	receiveWithoutApplying(t, s3, p)
+	require.NoError(t, w.WaitAcked(t.Context(), 50))
+	w.Stop()
+	until(t, m, 10*time.Second, "s3 only receives", hasFault("not_replicating", "s3"))
+	until(t, m, 10*time.Second, "it is ready", readyToFailOver)
+
+	require.NoError(t, p.Freeze())
+
+	v := until(t, m, 30*time.Second, "s1 is replaced", otherThan("s1"))
+	nothingLost(t, w, byName(t, c, v.Primary.Name))
+	require.NoError(t, p.Kill())
+}
+
 func TestNewChannelThatDiscardsWhatItReceivedBlocksAFailover(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 3)

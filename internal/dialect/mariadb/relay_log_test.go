@@ -17,9 +17,9 @@ func TestRelayLogOfANewChannel(t *testing.T) {
 		"only the SQL thread runs":        {"binlog.000002", "12840", "No", "Yes", false},
 		"only the IO thread runs":         {"binlog.000002", "12840", "Yes", "No", false},
 		"its source has ended":            {"binlog.000002", "12840", "Connecting", "No", false},
+		"both threads have stopped":       {"binlog.000002", "12840", "No", "No", false},
 		"discarded meanwhile":             {"binlog.000002", "256", "Connecting", "Yes", true},
-		"discarded by the IO thread":      {"binlog.000002", "256", "Connecting", "No", true},
-		"discarded at the next start":     {"binlog.000002", "12840", "No", "No", true},
+		"discarded, and then flushed":     {"", "862", "Connecting", "No", true},
 	} {
 		row := result(map[string]string{
 			"Relay_Log_File": "relay-bin.000001", "Relay_Log_Pos": "4", "Relay_Master_Log_File": "",
