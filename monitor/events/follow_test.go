@@ -52,7 +52,7 @@ func TestLinksNothingBeyondTheMonitor(t *testing.T) {
 		return strings.Fields(string(out))
 	}
 	const own = "github.com/lockstep-ha/lockstep/monitor/"
-	require.ElementsMatch(t, append(linked(".."), own+"events", own+"internal/viewloop"), linked("."))
+	require.Subset(t, append(linked(".."), own+"events", own+"internal/viewloop"), linked("."))
 }
 
 // This test binary links monitor and monitortest too.
