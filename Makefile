@@ -4,7 +4,7 @@ SHELL = /bin/sh
 GO ?= go
 
 # What 'make lint' runs, pinned. Go builds each once and keeps it.
-GOLANGCI_LINT = github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+GOLANGCI_LINT = github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 ACTIONLINT = github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 # Code that has changed since this commit, release 0.4.0, must also pass .golangci-new.yml and shellcheck.
 STYLE_SINCE = 9c51c3ee

@@ -47,7 +47,7 @@ jobs:
     # The stages need root on Debian. Tests create network namespaces, mount file systems,
     # leave orphans to be reaped, and keep the servers' data in memory.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 8g
     steps:
       - uses: actions/checkout@v5
@@ -67,7 +67,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
     steps:
       - uses: actions/checkout@v5
         with:
@@ -93,7 +93,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
     steps:
       - uses: actions/checkout@v5
         with:

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/monitor"

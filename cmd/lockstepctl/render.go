@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,7 +11,7 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
@@ -63,13 +62,12 @@ func writeYAML(out io.Writer, data any) error {
 		return fmt.Errorf("as YAML: %w", err)
 	}
 	plain(&doc)
-	buf.Reset()
-	enc := yaml.NewEncoder(&buf)
-	enc.SetIndent(2)
-	if err := errors.Join(enc.Encode(&doc), enc.Close()); err != nil {
+	// Values are not wrapped, so that a script finds each value on the line of its key.
+	encoded, err := yaml.Dump(&doc, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
+	if err != nil {
 		return fmt.Errorf("as YAML: %w", err)
 	}
-	_, err := io.WriteString(out, redact.EscapeControls(buf.String()))
+	_, err = io.WriteString(out, redact.EscapeControls(string(encoded)))
 	return err
 }
 
