@@ -23,8 +23,6 @@ type job struct {
 	testPackage
 	names   []string
 	servers bool
-	// oneThread lets only one goroutine run at a time.
-	oneThread bool
 }
 
 func (j job) String() string {
@@ -73,9 +71,6 @@ func (r *runner) execute(ctx context.Context, j job) (result, error) {
 	cmd.Env = slices.Concat([]string{quickExit}, cmd.Environ(), []string{suite.CoreEnv + "=", suite.ServersEnv + "="})
 	if r.core {
 		cmd.Env = append(cmd.Env, suite.CoreEnv+"=1")
-	}
-	if j.oneThread {
-		cmd.Env = append(cmd.Env, "GOMAXPROCS=1")
 	}
 	if !j.servers {
 		cmd.Env = append(cmd.Env, suite.ServersEnv+"="+list)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
@@ -61,36 +60,6 @@ func (r *runner) repeatFailures(ctx context.Context, results []result) (flaky []
 		}
 	}
 	return flaky, nil
-}
-
-// detectorCrash matches the end of a process inside the race detector. A bad pointer in Go code causes a panic instead.
-var detectorCrash = regexp.MustCompile(`(?m)^(SIGSEGV: segmentation violation\nPC=|ThreadSanitizer: CHECK failed: )`)
-
-// onlyDetectorCrashed reports whether the race detector has ended a package before any of its tests failed.
-func onlyDetectorCrashed(output string) bool {
-	found := func(text string) bool { return strings.Contains(output, text) }
-	return detectorCrash.MatchString(output) && !slices.ContainsFunc([]string{"--- FAIL", "DATA RACE", suite.SafetyViolation}, found)
-}
-
-// repeatDetectorCrashes repeats on one thread the packages in which the race detector has crashed. It replaces their results,
-// and returns the first results.
-//
-// In Go 1.26, the timers of a synctest bubble share one context of the detector, which two threads corrupt if they run
-// timers at the same moment: https://go.dev/issue/78156
-func (r *runner) repeatDetectorCrashes(ctx context.Context, results []result) (crashed []result, err error) {
-	for i, first := range results {
-		if !r.race || !onlyDetectorCrashed(first.output) || !r.takeRepeat() {
-			continue
-		}
-		r.printf("--- the race detector has crashed: repeating %s on one thread\n", first.job)
-		again := first.job
-		again.oneThread = true
-		if results[i], err = r.execute(ctx, again); err != nil {
-			return nil, err
-		}
-		crashed = append(crashed, first)
-	}
-	return crashed, nil
 }
 
 // takeRepeat reports whether the run has a repeat left, and uses it. Stages are separate processes, so they count in a directory.

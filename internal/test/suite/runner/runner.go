@@ -41,15 +41,11 @@ func (r *runner) runAll(ctx context.Context, packages []job) error {
 	if err != nil {
 		return err
 	}
-	crashed, err := r.repeatDetectorCrashes(ctx, results)
-	if err != nil {
-		return err
-	}
 	var deferred []job
 	for _, res := range results {
 		if r.failFast && res.failed > 0 {
 			r.printf("--- a package has failed, so no test runs on real servers\n")
-			return r.report(results, crashed)
+			return r.report(results, nil)
 		}
 		deferred = append(deferred, res.deferred...)
 	}
@@ -61,7 +57,7 @@ func (r *runner) runAll(ctx context.Context, packages []job) error {
 	if err != nil {
 		return err
 	}
-	return r.report(slices.Concat(results, onServers), slices.Concat(crashed, flaky))
+	return r.report(slices.Concat(results, onServers), flaky)
 }
 
 // runJobs prints a line for each job as it ends.

@@ -50,20 +50,7 @@ func TestFixture(t *testing.T) {
 	define("skips", func(t *testing.T, earlier int) { failOnce(t, earlier); t.SkipNow() }, suite.Servers)
 	define("lost", func(t *testing.T, earlier int) { require.NotZero(suite.Safety(t), earlier) }, suite.Servers)
 	define("panics", func(*testing.T, int) { panic("on purpose") }, suite.Servers)
-	crashOnTwoThreads := func(*testing.T, int) {
-		if os.Getenv("GOMAXPROCS") != "1" {
-			crashDetector()
-		}
-	}
-	define("detector", crashOnTwoThreads)
-	define("detector-always", func(*testing.T, int) { crashDetector() })
 	define("exits", func(*testing.T, int) { os.Exit(3) }, suite.Servers)
-}
-
-// crashDetector ends the process as the race detector does when it crashes.
-func crashDetector() {
-	fmt.Fprint(os.Stderr, "SIGSEGV: segmentation violation\nPC=0x41bce9 m=0 sigcode=1 addr=0x0\n")
-	os.Exit(2)
 }
 
 // runFixture returns the subtests that have run, in their order, and the runner's output.
@@ -123,35 +110,6 @@ func TestStagesShareThreeRepeats(t *testing.T) {
 	summary, err := os.ReadFile(filepath.Join(dir, "summary"))
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)^FLAKY . TestFixture/flaky0.*the first output.*FAILED . TestFixture/flaky3.*its 3 repeats`, string(summary))
-}
-
-func TestCrashOfTheRaceDetectorIsRepeatedOnOneThread(t *testing.T) {
-	t.Setenv("GOMAXPROCS", "2")
-	runs, output, err := runFixture(t, &runner{race: true, failFast: true}, "detector", "slow-server")
-	require.NoError(t, err, output)
-	require.Equal(t, []string{"detector", "detector", "slow-server"}, runs)
-	require.Contains(t, output, "\nFLAKY .\n")
-
-	runs, output, err = runFixture(t, &runner{race: true}, "detector-always")
-	require.ErrorIs(t, err, errFailed, output)
-	require.Len(t, runs, 2)
-
-	runs, output, err = runFixture(t, &runner{}, "detector")
-	require.ErrorIs(t, err, errFailed, output)
-	require.Len(t, runs, 1, "there is no race detector to blame")
-}
-
-func TestCrashOfTheRaceDetectorExcusesNoFailure(t *testing.T) {
-	const crashed = "ThreadSanitizer: CHECK failed: tsan_sync.cpp:95\n"
-	require.True(t, onlyDetectorCrashed("--- PASS: TestA (0s)\n"+crashed))
-	for _, output := range []string{
-		"--- FAIL: TestA (0s)\n" + crashed,
-		"WARNING: DATA RACE\n" + crashed,
-		suite.SafetyViolation + "\n" + crashed,
-		"panic: runtime error: invalid memory address\n[signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0x4cec41]\n",
-	} {
-		require.False(t, onlyDetectorCrashed(output), output)
-	}
 }
 
 func TestWhyNotRepeat(t *testing.T) {
