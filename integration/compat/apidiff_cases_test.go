@@ -57,7 +57,8 @@ func TestAPIComparison(t *testing.T) {
 		"a constant's value":  {a: edit("= 1", "= 2"), want: []string{"a.One changed"}},
 		"a larger interface":  {a: edit("F()", "F(); G()"), want: []string{"a.I needs other methods"}},
 		"an incomparable one": {a: edit("X int", "X int; y []int"), want: []string{"a.T is no longer comparable"}},
-		"a promoted field": {a: edit("X int", "E") + "; type E struct{ X int }",
+		"a promoted field":    {a: edit("X int", "E") + "; type E struct{ X int }"},
+		"a field behind a pointer": {a: edit("X int", "*E") + "; type E struct{ X int }",
 			want: []string{"a.T has fields that a literal can no longer set"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -200,13 +200,13 @@ func (c *apiComparison) compareConstants(old *types.Named) {
 
 func (c *apiComparison) compareFields(name string, old, now types.Type) {
 	for _, field := range fieldNames(old) {
-		was, oldPath, _ := types.LookupFieldOrMethod(old, true, nil, field)
+		was, _, wasBehindPointer := types.LookupFieldOrMethod(old, true, nil, field)
 		if was == nil { // ambiguous
 			continue
 		}
-		is, nowPath, _ := types.LookupFieldOrMethod(now, true, nil, field)
+		is, _, behindPointer := types.LookupFieldOrMethod(now, true, nil, field)
 		c.compareObject(name+"."+field, was, is)
-		if len(oldPath) == 1 && len(nowPath) > 1 {
+		if behindPointer && !wasBehindPointer {
 			c.report(name, "has fields that a literal can no longer set")
 		}
 	}
