@@ -29,13 +29,13 @@ func deniedView(servers ...topology.Server) View {
 }
 
 var (
-	deniesAll = topology.Server{Probe: topology.Probe{Evidence: topology.AccessDenied, AccountUnknown: true}}
-	deniesNew = topology.Server{Probe: topology.Probe{Evidence: topology.Answered, AccountUnknown: true, EverSeen: true}}
+	deniesAll = topology.Server{Evidence: topology.AccessDenied, AccountUnknown: true}
+	deniesNew = topology.Server{Evidence: topology.Answered, AccountUnknown: true, EverSeen: true}
 )
 
 func TestRemedyOfADenialDependsOnTheOtherServers(t *testing.T) {
-	primary := topology.Server{Probe: topology.Probe{Evidence: topology.Answered, ReadOnly: topology.No, EverSeen: true}}
-	replica := topology.Server{Probe: topology.Probe{Evidence: topology.Answered, ReadOnly: topology.Yes, EverSeen: true}}
+	primary := topology.Server{Evidence: topology.Answered, ReadOnly: topology.No, EverSeen: true}
+	replica := topology.Server{Evidence: topology.Answered, ReadOnly: topology.Yes, EverSeen: true}
 	steps := regexp.MustCompile(`^check|every monitor|reinstalled|ALTER USER`)
 	for name, x := range map[string]struct {
 		s1, s2 topology.Server
@@ -46,9 +46,9 @@ func TestRemedyOfADenialDependsOnTheOtherServers(t *testing.T) {
 		"an old connection survives": {deniesNew, primary, []string{"every monitor", "ALTER USER"}},
 		"the password has changed":   {deniesAll, deniesNew, []string{"every monitor"}},
 		"none has ever accepted":     {deniesAll, deniesAll, []string{"check"}},
-		"the other is down": {deniesAll, topology.Server{Probe: topology.Probe{Evidence: topology.Refused}},
+		"the other is down": {deniesAll, topology.Server{Evidence: topology.Refused},
 			[]string{"check", "reinstalled"}},
-		"the account is locked": {topology.Server{Probe: topology.Probe{Evidence: topology.AccessDenied}}, primary, []string{"check"}},
+		"the account is locked": {topology.Server{Evidence: topology.AccessDenied}, primary, []string{"check"}},
 	} {
 		remedy := deniedView(x.s1, x.s2).Faults[0].Remedy
 		require.Equal(t, x.want, steps.FindAllString(remedy, -1), name)

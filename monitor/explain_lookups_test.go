@@ -18,7 +18,7 @@ func TestFailingLookupsAreOneWarning(t *testing.T) {
 	var servers []topology.Server
 	for _, host := range []string{"db1", "db2", "db3"} {
 		servers = append(servers,
-			topology.Server{Settings: topology.Settings{Address: host + ":3306"}, Probe: topology.Probe{Evidence: topology.Answered}})
+			topology.Server{Address: host + ":3306", Evidence: topology.Answered})
 	}
 	servers[2].Evidence = topology.NameResolution
 	for range 2 {

@@ -27,7 +27,7 @@ func fleetAt(t *testing.T, address, user, password string) (*Fleet, chan struct{
 	require.NoError(t, err)
 	wake := make(chan struct{}, 16)
 	f, err := New(Config{
-		Servers: []Server{{Settings: topology.Settings{Name: "s1", Address: address, Votes: 1}, User: user, Password: password}},
+		Servers: []Server{{Name: "s1", Address: address, Votes: 1, User: user, Password: password}},
 		Names:   names, Timing: timing, Now: boottime.Now, Wake: func() { wake <- struct{}{} },
 	})
 	require.NoError(t, err)
@@ -79,7 +79,7 @@ func TestStandstillWhileAConnectionIsDropped(t *testing.T) {
 		time.Sleep(300 * time.Millisecond)
 		return now
 	}}}
-	p := newProber(f, Server{Settings: topology.Settings{Name: "s1", Address: s.Addr()}, User: "monitor"})
+	p := newProber(f, Server{Name: "s1", Address: s.Addr(), User: "monitor"})
 	var err error
 	p.sess, err = openSession(t.Context(), p.srv, time.Minute, "")
 	require.NoError(t, err)

@@ -10,12 +10,11 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func sessionOn(t *testing.T, db *fakedb.Server) *session {
 	t.Helper()
-	s, err := logIn(t.Context(), Server{Settings: topology.Settings{Address: db.Addr()}, User: "monitor"})
+	s, err := logIn(t.Context(), Server{Address: db.Addr(), User: "monitor"})
 	require.NoError(t, err)
 	t.Cleanup(s.close)
 	return s

@@ -15,7 +15,7 @@ import (
 func TestBlockedHost(t *testing.T) {
 	err := fmt.Errorf("connect: %w", &mysql.MySQLError{Number: 1129, Message: "Host '10.0.0.5' is blocked because of many connection errors; unblock with 'mariadb-admin flush-hosts'"})
 	faults := faultsOf(Server{User: "lockstep"},
-		topology.Server{Probe: topology.Probe{Evidence: classify(err, false), Detail: err.Error()}}, err)
+		topology.Server{Evidence: classify(err, false), Detail: err.Error()}, err)
 	require.Len(t, faults, 1)
 	require.Equal(t, "access_denied", faults[0].Code)
 	require.Contains(t, faults[0].Remedy, "FLUSH LOCAL HOSTS")

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // talkative always has data, and counts how often the kernel would be asked about it.
@@ -55,7 +54,7 @@ func (s interruptedSocket) Write(p []byte) (int, error) {
 // The expiry of the server's locks counts from the last byte, so a close must not date that before a write that it races with.
 func TestCloseBesideAWriteClaimsNoSilence(t *testing.T) {
 	t.Parallel()
-	s, err := logIn(t.Context(), Server{Settings: topology.Settings{Address: fakedb.New(t, fakedb.Options{}).Addr()}, User: "m"})
+	s, err := logIn(t.Context(), Server{Address: fakedb.New(t, fakedb.Options{}).Addr(), User: "m"})
 	require.NoError(t, err)
 	t.Cleanup(s.close)
 	require.Eventually(t, func() bool { return sentAgo(s.net.socket) > 0 }, time.Minute, time.Millisecond)

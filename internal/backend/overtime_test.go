@@ -32,7 +32,7 @@ func newLossyFleet(t *testing.T, password string, addresses ...string) *lossyFle
 	f.pass(time.Hour)
 	cfg := Config{Names: names, Timing: timing, Overtime: true, Now: func() time.Duration { return time.Duration(f.now.Load()) }, Wake: func() {}}
 	for _, address := range addresses {
-		cfg.Servers = append(cfg.Servers, Server{Settings: topology.Settings{Name: address, Address: address, Votes: 1}, User: "monitor", Password: password})
+		cfg.Servers = append(cfg.Servers, Server{Name: address, Address: address, Votes: 1, User: "monitor", Password: password})
 	}
 	f.Fleet, err = New(cfg)
 	require.NoError(t, err)

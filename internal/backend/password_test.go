@@ -8,13 +8,12 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/internal/util/boottime"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestFormerPasswordLastsUntilTheNewOneWorks(t *testing.T) {
 	t.Parallel()
 	db := testdb.NewCluster(t, 1, testdb.ClusterOptions{}).Primary()
-	srv := Server{Settings: topology.Settings{Name: "s1", Address: db.Addr()}, User: testdb.MonitorUser, Password: testdb.MonitorPassword}
+	srv := Server{Name: "s1", Address: db.Addr(), User: testdb.MonitorUser, Password: testdb.MonitorPassword}
 	f := &Fleet{cfg: Config{Now: boottime.Now}}
 	p := newProber(f, srv.changeable())
 	f.byName.Store(&map[string]*prober{"s1": p})

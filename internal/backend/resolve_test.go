@@ -26,7 +26,7 @@ func namedProber(t *testing.T, lookUp func() error) *prober {
 func namedProberOf(t *testing.T, s *fakedb.Server, lookUp func() error) *prober {
 	t.Helper()
 	f, _ := fleetOf(t, s)
-	p := newProber(f, Server{User: "monitor", Settings: topology.Settings{Name: "s1", Address: fmt.Sprint("localhost:", s.Port())}})
+	p := newProber(f, Server{User: "monitor", Name: "s1", Address: fmt.Sprint("localhost:", s.Port())})
 	t.Cleanup(func() { p.drop() })
 	names := &dialer.Resolver{LookupHost: func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, lookUp() }}
 	p.srv.pin = names.NewPin(p.srv.Address)

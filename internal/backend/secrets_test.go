@@ -9,13 +9,12 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestServerQuotesNoPassword(t *testing.T) {
 	t.Parallel()
 	db := testdb.New(t, testdb.Options{Operate: true, ExtraArgs: []string{"--log-bin"}})
-	s, err := logIn(t.Context(), Server{Settings: topology.Settings{Address: db.Addr()}, User: testdb.MonitorUser, Password: testdb.MonitorPassword})
+	s, err := logIn(t.Context(), Server{Address: db.Addr(), User: testdb.MonitorUser, Password: testdb.MonitorPassword})
 	require.NoError(t, err)
 	defer s.close()
 	password := "'" + strings.Repeat(`Zq''x\\7ä`, 20) + "'"

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // cancellingSocket ends a context as soon as the first bytes of an answer have arrived.
@@ -26,7 +25,7 @@ func TestQueryFailsWhenItsContextEndsDuringTheAnswer(t *testing.T) {
 	t.Parallel()
 	db := fakedb.New(t, fakedb.Options{})
 	for i := range 200 {
-		s, err := logIn(t.Context(), Server{Settings: topology.Settings{Address: db.Addr()}, User: "lockstep"})
+		s, err := logIn(t.Context(), Server{Address: db.Addr(), User: "lockstep"})
 		require.NoError(t, err)
 		if i%2 == 1 {
 			db.Hang("SHOW ALL SLAVES STATUS")

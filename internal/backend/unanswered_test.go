@@ -24,7 +24,7 @@ func TestUnansweredNewConnectionIsAFault(t *testing.T) {
 	} {
 		now := began + tc.took
 		p := &prober{f: &Fleet{cfg: Config{Timing: locks.Timing{Timeout: timeout}, Now: func() time.Duration { return now }}}}
-		p.server = topology.Server{Probe: topology.Probe{Evidence: topology.Answered, SeenAt: began + tc.answered}}
+		p.server = topology.Server{Evidence: topology.Answered, SeenAt: began + tc.answered}
 		p.noteUnanswered(began)
 		require.Len(t, p.unansweredFaults(), tc.faults, name)
 		now += unansweredFor + 1

@@ -14,8 +14,8 @@ import (
 )
 
 func TestStillWritableNeedsAnUnchangedRole(t *testing.T) {
-	before := topology.Server{Probe: topology.Probe{Evidence: topology.Answered, ReadOnly: topology.No, ReplicationKnown: true,
-		SemiSync: topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}}}
+	before := topology.Server{Evidence: topology.Answered, ReadOnly: topology.No, ReplicationKnown: true,
+		SemiSync: topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitPoint: "AFTER_SYNC", WaitNoReplica: true}}
 	require.True(t, afterUnparsed(before, before, true, io.EOF).StillWritable)
 	require.False(t, afterUnparsed(before, before, false, io.EOF).StillWritable)
 	for name, change := range map[string]func(*topology.Server){
@@ -47,7 +47,7 @@ func TestGreetingOfTheXProtocolIsAnError(t *testing.T) {
 			_ = c.Close()
 		}
 	}()
-	_, err = openSession(t.Context(), Server{Settings: topology.Settings{Address: l.Addr().String()}}, time.Minute, "")
+	_, err = openSession(t.Context(), Server{Address: l.Addr().String()}, time.Minute, "")
 	require.ErrorContains(t, err, "malformed packet")
 	require.Equal(t, topology.OtherFailure, classify(err, false))
 }

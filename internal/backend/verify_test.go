@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/internal/util/boottime"
 	"github.com/lockstep-ha/lockstep/locks"
-	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // distantHolder holds the lock of a server that counts as distant.
@@ -29,7 +28,7 @@ func newDistantHolder(t *testing.T) *distantHolder {
 	names, err := locks.NewNames("", "", locks.Agreement{Timing: timing})
 	require.NoError(t, err)
 	f, err := New(Config{
-		Servers: []Server{{Settings: topology.Settings{Name: "s1", Address: db.Addr(), Votes: 1}, User: "monitor"}},
+		Servers: []Server{{Name: "s1", Address: db.Addr(), Votes: 1, User: "monitor"}},
 		Names:   names, Timing: timing, Now: boottime.Now, Wake: func() {},
 	})
 	require.NoError(t, err)

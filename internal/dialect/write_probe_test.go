@@ -11,7 +11,7 @@ import (
 
 func TestWriteProbeQuotesItsTable(t *testing.T) {
 	for _, flavor := range []topology.Flavor{topology.MariaDB, topology.MySQL} {
-		require.Contains(t, Of(topology.Server{Probe: topology.Probe{Flavor: flavor}}).WriteProbe("a`b", "c`", time.Second),
+		require.Contains(t, Of(topology.Server{Flavor: flavor}).WriteProbe("a`b", "c`", time.Second),
 			"INSERT INTO `a``b`.`c``` (")
 	}
 }

@@ -17,7 +17,7 @@ func gapOf(server string, cause evidence.Cause, upTo string) map[string]evidence
 }
 
 func neverSeen(s *topology.Server) {
-	*s = topology.Server{Settings: s.Settings, Probe: topology.Probe{Evidence: topology.Refused}}
+	*s = topology.Server{Settings: s.Settings, Evidence: topology.Refused}
 }
 
 func TestFailoverNeedsProofOfEveryAcknowledgedCommit(t *testing.T) {

@@ -60,12 +60,12 @@ func state(text string) gtid.State {
 // without replication, and has logged 0-1-100.
 func server(n int, changes ...change) topology.Server {
 	s := topology.Server{
-		Settings: topology.Settings{Name: fmt.Sprintf("s%d", n), Address: fmt.Sprintf("10.0.0.%d:3306", n), Votes: 1, Promotion: topology.Neutral},
-		Probe: topology.Probe{Evidence: topology.Answered, EverSeen: true, ServerID: uint64(n), Flavor: topology.MariaDB,
-			SentAt: start - 10*time.Millisecond, DoneAt: start - 5*time.Millisecond, ReadOnly: topology.No, ReplicationKnown: true,
-			LogBin: topology.Yes, LogReplicaWrites: topology.Yes, BinlogFormat: "ROW",
-			BinlogPos: position("0-1-100"), BinlogState: state("0-1-100"), CurrentPos: position("0-1-100"),
-			SemiSync: topology.SemiSync{Known: true}},
+		Name: fmt.Sprintf("s%d", n), Address: fmt.Sprintf("10.0.0.%d:3306", n), Votes: 1, Promotion: topology.Neutral,
+		Evidence: topology.Answered, EverSeen: true, ServerID: uint64(n), Flavor: topology.MariaDB,
+		SentAt: start - 10*time.Millisecond, DoneAt: start - 5*time.Millisecond, ReadOnly: topology.No, ReplicationKnown: true,
+		LogBin: topology.Yes, LogReplicaWrites: topology.Yes, BinlogFormat: "ROW",
+		BinlogPos: position("0-1-100"), BinlogState: state("0-1-100"), CurrentPos: position("0-1-100"),
+		SemiSync: topology.SemiSync{Known: true},
 	}
 	s.Version, _ = topology.ParseVersion("10.11.7-MariaDB")
 	for _, f := range changes {

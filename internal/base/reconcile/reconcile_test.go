@@ -30,10 +30,10 @@ func promoted(t *testing.T) []topology.Server {
 	t.Helper()
 	servers := make([]topology.Server, 3)
 	for i := range servers {
-		servers[i] = topology.Server{Settings: topology.Settings{Name: fmt.Sprint("s", i+1), Address: fmt.Sprintf("10.0.0.%d:3306", i+1)},
-			Probe: topology.Probe{Evidence: topology.Answered, EverSeen: true, ReplicationKnown: true, ServerID: uint64(i + 1),
-				ReadOnly: topology.Yes,
-				SlavePos: position(t, "0-1-10"), CurrentPos: position(t, "0-1-10")}}
+		servers[i] = topology.Server{Name: fmt.Sprint("s", i+1), Address: fmt.Sprintf("10.0.0.%d:3306", i+1),
+			Evidence: topology.Answered, EverSeen: true, ReplicationKnown: true, ServerID: uint64(i + 1),
+			ReadOnly: topology.Yes,
+			SlavePos: position(t, "0-1-10"), CurrentPos: position(t, "0-1-10")}
 	}
 	servers[1].ReadOnly, servers[2].Replication = topology.No, []topology.Replication{channel("", 1, "Yes", "Yes")}
 	return servers
@@ -87,7 +87,7 @@ func TestNext(t *testing.T) {
 func TestReview(t *testing.T) {
 	t.Parallel()
 	servers, follow := promoted(t), []Duty{{Server: "s3", Task: Follow}}
-	planned := Intent{Origin: Origin{Kind: "failover"}, Stage: Planned, From: "s1", To: "s2", Required: "0-1-10", Duties: follow}
+	planned := Intent{Kind: "failover", Stage: Planned, From: "s1", To: "s2", Required: "0-1-10", Duties: follow}
 	next, unrecorded := Review(planned, &servers[1])
 	require.True(t, unrecorded)
 	require.Equal(t, Promoted, next.Stage)

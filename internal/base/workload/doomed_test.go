@@ -54,7 +54,7 @@ func TestDoomed(t *testing.T) {
 		"unknown engines":   {running: []string{batch}, engines: Reply{Err: errors.New("timeout")}, refusal: "timeout"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := &topology.Server{Probe: topology.Probe{Flavor: tc.flavor, BinlogFormat: cmp.Or(tc.format, "ROW")}}
+			server := &topology.Server{Flavor: tc.flavor, BinlogFormat: cmp.Or(tc.format, "ROW")}
 			found, err := Doomed{Age: Long, Unknown: tc.unknown}.Find(server, func(sql string) Reply {
 				switch {
 				case sql == "SHOW GRANTS":

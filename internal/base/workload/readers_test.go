@@ -11,7 +11,7 @@ import (
 
 func TestOutsideReaders(t *testing.T) {
 	t.Parallel()
-	configured := []topology.Server{{Probe: topology.Probe{ServerID: 2, EverSeen: true}}, {}}
+	configured := []topology.Server{{ServerID: 2, EverSeen: true}, {}}
 	threads := csvTable("ID,USER,HOST", "7,repl,a:1", "8,repl,b:1")
 	readers := func(threads sqlrows.Table, replicas ...string) []string {
 		return OutsideReaders([]sqlrows.Table{threads, csvTable("Server_id,Host,Port", replicas...)}, configured)

@@ -26,7 +26,7 @@ func TestTruncates(t *testing.T) {
 		{"11.4.3", "AUTH_MASTER", true, topology.No},
 		{"11.8.2", "ACTIVE_SLAVE", true, topology.Yes},
 	} {
-		s := topology.Server{Probe: topology.Probe{SemiSync: topology.SemiSync{ReplicaOn: x.replicaSide}}}
+		s := topology.Server{SemiSync: topology.SemiSync{ReplicaOn: x.replicaSide}}
 		s.Version, _ = topology.ParseVersion(x.version)
 		require.Equal(t, x.want, Truncates(s, x.role), "%+v", x)
 	}

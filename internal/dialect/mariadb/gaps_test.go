@@ -44,7 +44,7 @@ func TestCompleteAfter(t *testing.T) {
 			events := table("Event_type|Info", rows...)
 			heads = append(heads, ParseBinlogHead(fmt.Sprint("bin.", i), &events))
 		}
-		s := topology.Server{Probe: topology.Probe{LogReplicaWrites: topology.TriOf(!x.unlogged)}}
+		s := topology.Server{LogReplicaWrites: topology.TriOf(!x.unlogged)}
 		oldest, err := gtid.ParsePosition(x.oldest)
 		require.NoError(t, err)
 		s.BinlogState, err = gtid.ParseState(x.logged)

@@ -177,7 +177,7 @@ func TestParseReplication(t *testing.T) {
 		}
 		return r
 	}
-	s := topology.Server{Probe: topology.Probe{Replication: make([]topology.Replication, 3)}}
+	s := topology.Server{Replication: make([]topology.Replication, 3)}
 	require.NoError(t, ParseReplication(&s, &sqlrows.Table{}))
 	require.True(t, s.ReplicationKnown)
 	require.Empty(t, s.Replication)

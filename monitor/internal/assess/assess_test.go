@@ -44,12 +44,12 @@ func input(t testing.TB, n int, changes ...change) Input {
 	list := make(servers, n)
 	for i := range list {
 		list[i] = topology.Server{
-			Settings: topology.Settings{Name: fmt.Sprint("s", i+1), Address: fmt.Sprintf("s%d:3306", i+1), Votes: 1},
-			Probe: topology.Probe{Evidence: topology.Answered, EverSeen: true, SeenAt: time.Hour, ServerID: uint64(i + 1),
-				Flavor:   topology.MariaDB,
-				ReadOnly: topology.TriOf(i > 0), ReplicationKnown: true, LogBin: topology.Yes, LogReplicaWrites: topology.Yes,
-				SemiSync: topology.SemiSync{Known: true, PrimaryOn: i == 0, ReplicaOn: true, Timeout: 1000 * time.Hour,
-					WaitPoint: "AFTER_SYNC", WaitNoReplica: true}},
+			Name: fmt.Sprint("s", i+1), Address: fmt.Sprintf("s%d:3306", i+1), Votes: 1,
+			Evidence: topology.Answered, EverSeen: true, SeenAt: time.Hour, ServerID: uint64(i + 1),
+			Flavor:   topology.MariaDB,
+			ReadOnly: topology.TriOf(i > 0), ReplicationKnown: true, LogBin: topology.Yes, LogReplicaWrites: topology.Yes,
+			SemiSync: topology.SemiSync{Known: true, PrimaryOn: i == 0, ReplicaOn: true, Timeout: 1000 * time.Hour,
+				WaitPoint: "AFTER_SYNC", WaitNoReplica: true},
 		}
 		if i > 0 {
 			list[i].Replication = []topology.Replication{{SourceServerID: 1, IO: "Yes", SQL: "Yes", UsesGTID: true}}

@@ -29,12 +29,12 @@ func TestReplicasThatMaySlowWrites(t *testing.T) {
 		"no failover": {func(_ *topology.Server, f *view.OperationsView) { f.Next = "" }, false},
 	} {
 		servers := []topology.Server{
-			{Settings: topology.Settings{Name: "s1", Address: "s1:3306"},
-				Probe: topology.Probe{Evidence: topology.Answered, EverSeen: true, ServerID: 1}},
-			{Settings: topology.Settings{Name: "s2", Address: "s2:3306"},
-				Probe: topology.Probe{Evidence: topology.Answered, EverSeen: true, ServerID: 2,
-					Replication: []topology.Replication{{Host: "s1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes",
-						Received: received}}}},
+			{Name: "s1", Address: "s1:3306",
+				Evidence: topology.Answered, EverSeen: true, ServerID: 1},
+			{Name: "s2", Address: "s2:3306",
+				Evidence: topology.Answered, EverSeen: true, ServerID: 2,
+				Replication: []topology.Replication{{Host: "s1", Port: 3306, SourceServerID: 1, IO: "Yes", SQL: "Yes",
+					Received: received}}},
 		}
 		forecast := view.OperationsView{Next: "s3"}
 		c.change(&servers[1], &forecast)

@@ -13,7 +13,7 @@ func TestSumDelays(t *testing.T) {
 	t.Parallel()
 	var servers []topology.Server
 	for _, delay := range []uint64{1, 20, 300, 0} {
-		servers = append(servers, topology.Server{Probe: topology.Probe{Replication: []topology.Replication{{Delay: delay}}}})
+		servers = append(servers, topology.Server{Replication: []topology.Replication{{Delay: delay}}})
 	}
 	chain := topology.Graph{Links: []topology.Link{{Replica: 1, Source: 0}, {Replica: 2, Source: 1}, {Replica: 3, Source: 2}}}
 	require.Equal(t, 320*time.Second, sumDelays(servers, chain, 3, 0), "the primary's own channel does not count")

@@ -35,9 +35,9 @@ func TestPlacement(t *testing.T) {
 	} {
 		s, p := &snapshot.Snapshot{Servers: make([]topology.Server, 3)}, placement{host: "m"}
 		for i, id := range []uint64{1, 2, 3} {
-			s.Servers[i] = topology.Server{Settings: topology.Settings{Name: fmt.Sprint("s", id), Site: x.sites[i : i+1]},
-				Probe: topology.Probe{ServerID: id,
-					Evidence: topology.Answered, EverSeen: true, Instance: fmt.Sprintf("%c:%d", x.hosts[i], id), DoneAt: x.roundTrips[i]}}
+			s.Servers[i] = topology.Server{Name: fmt.Sprint("s", id), Site: x.sites[i : i+1],
+				ServerID: id,
+				Evidence: topology.Answered, EverSeen: true, Instance: fmt.Sprintf("%c:%d", x.hosts[i], id), DoneAt: x.roundTrips[i]}
 			if i > 0 {
 				s.Servers[i].Replication = []topology.Replication{{SourceServerID: 1, IO: "Yes", SQL: "Yes"}}
 			}

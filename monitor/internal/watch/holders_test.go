@@ -14,7 +14,7 @@ func TestHoldersThatEnded(t *testing.T) {
 	timing, err := locks.Derive(locks.Settings{Interval: 2 * time.Second, Timeout: 3 * time.Second})
 	require.NoError(t, err)
 	const s = time.Second
-	servers := []topology.Server{{Settings: topology.Settings{Name: "a", Votes: 1}}, {Settings: topology.Settings{Name: "b", Votes: 1}}, {Settings: topology.Settings{Name: "c", Votes: 1}}}
+	servers := []topology.Server{{Name: "a", Votes: 1}, {Name: "b", Votes: 1}, {Name: "c", Votes: 1}}
 	other := locks.Lock{State: locks.Other, Holder: locks.Holder{ConnectionID: 9, Trusted: true}}
 	rows := func(at time.Duration, each func(i int, r *locks.Row)) []locks.Row {
 		out := make([]locks.Row, 3)

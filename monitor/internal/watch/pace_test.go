@@ -19,7 +19,7 @@ import (
 func probed(took ...time.Duration) *snapshot.Snapshot {
 	s := &snapshot.Snapshot{Now: time.Minute, Timing: locks.Timing{Interval: time.Second, Timeout: 2 * time.Second}}
 	for _, d := range took {
-		sv := topology.Server{Probe: topology.Probe{Evidence: topology.Answered, SentAt: s.Now - d, DoneAt: s.Now}}
+		sv := topology.Server{Evidence: topology.Answered, SentAt: s.Now - d, DoneAt: s.Now}
 		if d >= s.Timing.Timeout {
 			sv.Evidence = topology.TimedOut
 		}

@@ -10,9 +10,9 @@ import (
 )
 
 func TestOnlyAWakeUpIsProbedAgain(t *testing.T) {
-	up, closed := topology.Server{Settings: topology.Settings{Name: "s1"}, Probe: topology.Probe{Evidence: topology.Answered}},
-		topology.Server{Settings: topology.Settings{Name: "s1"}, Probe: topology.Probe{Evidence: topology.Closed}}
-	refused := topology.Server{Settings: topology.Settings{Name: "s1"}, Probe: topology.Probe{Evidence: topology.Refused}}
+	up, closed := topology.Server{Name: "s1", Evidence: topology.Answered},
+		topology.Server{Name: "s1", Evidence: topology.Closed}
+	refused := topology.Server{Name: "s1", Evidence: topology.Refused}
 	published := []locks.Row{{}, {Answered: true, PrimaryLock: locks.Lock{State: locks.Other}}}
 	require.True(t, woken([]topology.Server{up}, []topology.Server{closed}, published))
 	require.False(t, woken([]topology.Server{up}, []topology.Server{closed}, nil), "no other server is the primary")
