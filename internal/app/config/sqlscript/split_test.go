@@ -56,10 +56,10 @@ func TestWrappedStatementStaysWhole(t *testing.T) {
 
 var scripts = map[string][]string{
 	"UPDATE t SET v=9 -- it's\n\n# c\n  WHERE id=1\n; DO 1": {"UPDATE t SET v=9\nWHERE id=1", "DO 1"},
-	"SET @a=1\nSET @b=2;":                                                             {"SET @a=1", "SET @b=2"},
-	"/* a;\nb */\nDO 'x;\n-- y'; /* c */":                                             {"DO 'x;\n-- y'"},
-	"CREATE TABLE t (a INT)\n  SELECT 1;":                                             {"CREATE TABLE t (a INT)\nSELECT 1"},
-	"CREATE PROCEDURE p()\nBEGIN\nDO 1;\nEND;":                                        {"CREATE PROCEDURE p()\nBEGIN\nDO 1", "END"},
+	"SET @a=1\nSET @b=2;":                      {"SET @a=1", "SET @b=2"},
+	"/* a;\nb */\nDO 'x;\n-- y'; /* c */":      {"DO 'x;\n-- y'"},
+	"CREATE TABLE t (a INT)\n  SELECT 1;":      {"CREATE TABLE t (a INT)\nSELECT 1"},
+	"CREATE PROCEDURE p()\nBEGIN\nDO 1;\nEND;": {"CREATE PROCEDURE p()\nBEGIN\nDO 1", "END"},
 	"DELIMITER $$\nCREATE PROCEDURE p()\nBEGIN\nDO 1;\nEND$$\ndelimiter ;\nCALL p();": {"CREATE PROCEDURE p()\nBEGIN\nDO 1;\nEND", "CALL p()"},
 }
 

@@ -64,8 +64,8 @@ func TestHookProblems(t *testing.T) {
 		"name = \"a\"\nurl = \"http://h/\"\nretries = 1000":                              "between 0 and 100",
 		"name = \"a\"\nurl = \"http://h/\"\n[[hook]]\nname = \"a\"\nurl = \"http://h/\"": "two hooks have this name",
 		"name = \"a\"\nurl = \"http://h/\"\ntimeout = 3":                                 `a duration needs a unit: write "3ms" for milliseconds or "3s" for seconds`,
-		"url = \"http://h/\"":                                                            "hook[0].name: this key is required",
-		"name = \"a\"\nurl = \"http://h/\"\nsecret = \"x\"\nsecret_env = \"X\"":          "given more than once",
+		"url = \"http://h/\"": "hook[0].name: this key is required",
+		"name = \"a\"\nurl = \"http://h/\"\nsecret = \"x\"\nsecret_env = \"X\"": "given more than once",
 	} {
 		_, err := config.Parse("x.toml", []byte("\n[[hook]]\n"+keys+smallest), nil)
 		require.ErrorContains(t, err, want)
