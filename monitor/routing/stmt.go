@@ -264,7 +264,7 @@ func (t *tx) Rollback() error {
 
 // fullRows is what the driver's rows can do.
 type fullRows interface {
-	driver.Rows
+	driver.RowsColumnScanner
 	driver.RowsNextResultSet
 	driver.RowsColumnTypeDatabaseTypeName
 	driver.RowsColumnTypeNullable
@@ -314,6 +314,11 @@ func (r *primaryRows) Close() error {
 // Next implements driver.Rows.
 func (r *primaryRows) Next(dest []driver.Value) error {
 	return r.judge(r.fullRows.Next(dest))
+}
+
+// NextRow implements driver.RowsColumnScanner. Package sql calls it instead of Next.
+func (r *primaryRows) NextRow() error {
+	return r.judge(r.fullRows.NextRow())
 }
 
 // NextResultSet implements driver.RowsNextResultSet.

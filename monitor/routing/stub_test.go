@@ -2,6 +2,7 @@ package routing
 
 import (
 	"context"
+	"database/sql"
 	"database/sql/driver"
 	"io"
 	"net"
@@ -220,6 +221,12 @@ func (r *streamedRows) Next(dest []driver.Value) error {
 		return err
 	}
 	return r.stubRows.Next(dest)
+}
+
+func (r *streamedRows) NextRow() error { return r.Next(nil) }
+
+func (r *streamedRows) ScanColumn(ctx driver.ScanContext, i int, dest any) error {
+	return sql.ConvertAssign(ctx, dest, r.values[i])
 }
 
 func (*streamedRows) HasNextResultSet() bool                     { return false }
