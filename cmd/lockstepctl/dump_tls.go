@@ -69,7 +69,7 @@ func (o clientOptions) tls() (cfg *tls.Config, optional bool, err error) {
 		cfg.Certificates = []tls.Certificate{pair}
 	}
 	if o.on("ssl-fp") || o.on("ssl-fplist") { // a fingerprint replaces the other checks
-		cfg.InsecureSkipVerify = true
+		cfg.InsecureSkipVerify = true //nolint:gosec // VerifyConnection checks the fingerprint
 		cfg.VerifyConnection, err = o.pin()
 		return cfg, false, err
 	}

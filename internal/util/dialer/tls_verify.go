@@ -37,7 +37,7 @@ func CurrentRoots(cfg *tls.Config) *x509.CertPool {
 
 // VerifyPeer makes a client check its peer against CurrentRoots, and the host name unless that is "".
 func VerifyPeer(cfg *tls.Config, host string) {
-	cfg.InsecureSkipVerify = true // package tls would keep to the first authorities
+	cfg.InsecureSkipVerify = true //nolint:gosec // package tls would keep to the first authorities
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {
 		_, err := buildChains(s.PeerCertificates, x509.VerifyOptions{Roots: CurrentRoots(cfg), DNSName: host})
 		return err
