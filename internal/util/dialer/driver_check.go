@@ -15,7 +15,7 @@ import (
 )
 
 // testedDriver is the version in go.mod.
-const testedDriver = "v1.10.2"
+const testedDriver = "v1.11.0"
 
 // ErrDriver matches the errors of DriverLacks.
 var ErrDriver = errors.New("this version of go-sql-driver/mysql is not supported")

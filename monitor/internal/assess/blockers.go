@@ -189,7 +189,7 @@ func policyBlockers(in *Input, f *planning.Forecast) (out []readiness.Blocker) {
 				"replicas too, writes can be blocked after a failover", p.ReplicationUser),
 			Remedy: "check replication_password and SHOW GRANTS; if the account is limited to the servers' hosts, " +
 				"create it alike for this host; if it needs replication_tls_cert and replication_tls_key, make them readable here; " +
-				"the monitor does not support PARSEC, PAM or LDAP"})
+				"the monitor does not support PAM or LDAP"})
 	}
 	return out
 }

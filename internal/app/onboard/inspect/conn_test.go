@@ -11,7 +11,7 @@ import (
 func TestOnlyConnectionErrorsBlameTheAddress(t *testing.T) {
 	require.Contains(t, Remedy(io.EOF), "check the address")
 	require.Contains(t, Remedy(&mysql.MySQLError{Number: 3159}), "TLS settings")
-	require.Contains(t, Remedy(mysql.ErrUnknownPlugin), "PARSEC")
+	require.Contains(t, Remedy(mysql.ErrUnknownPlugin), "PAM or LDAP")
 	require.Contains(t, Remedy(&mysql.MySQLError{Number: 1449}), "mysql.user")
 	require.NotContains(t, Remedy(&mysql.MySQLError{Number: 1040}), "address")
 }
