@@ -85,7 +85,7 @@ func resumeRolling(t *testing.T, p pair) {
 		if !p.isLatest() {
 			d.Stop()
 			d = order[1].Start(t, config)
-			output(t, order[1].Ctl(), "wait", "healthy", "--cluster", "main", "--server", d.URL, "--timeout", "1m")
+			output(t, order[1].Ctl(), "wait", "primary-monitor", "--cluster", "main", "--server", d.URL, "--timeout", "1m")
 		}
 		r := roll(order[1])
 		require.Zero(t, r.Code, r.Stdout+r.Stderr)
