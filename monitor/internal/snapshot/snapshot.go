@@ -23,6 +23,9 @@ type Snapshot struct {
 	Rows     []locks.Row
 	Election election.Decision
 	Primary  Primary
+	// OlderMonitor describes a monitor that could promote a server without reading the row "alone": an earlier release, or
+	// a MaxScale. It is "" if there is none.
+	OlderMonitor string
 }
 
 // Primary is what this monitor knows about the cluster's primary.

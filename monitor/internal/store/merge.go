@@ -2,15 +2,12 @@ package store
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 )
@@ -23,20 +20,6 @@ type row struct {
 	// at is when it was set, on the clock of this monitor; witnesses is how many servers have said so.
 	at        time.Duration
 	witnesses int
-}
-
-// asciiJSON escapes all other characters in a document. The table has the server's default character set, which
-// may be latin1, and would store them as question marks.
-func asciiJSON(document []byte) string {
-	var b strings.Builder
-	for _, unit := range utf16.Encode([]rune(string(document))) {
-		if unit < utf8.RuneSelf {
-			b.WriteByte(byte(unit))
-		} else {
-			fmt.Fprintf(&b, `\u%04x`, unit)
-		}
-	}
-	return b.String()
 }
 
 // ownRow is the number of witnesses of a row that this monitor has set itself.
