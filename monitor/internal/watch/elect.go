@@ -27,6 +27,7 @@ type elector struct {
 	state    election.State
 	holders  holders
 	handover handover.State
+	older    olderMonitor
 	// peers is the number of other monitors when a server last answered.
 	peers int
 	// refuseUntil is the instant that ReleaseLocks has set, from any goroutine.
@@ -37,10 +38,13 @@ type elector struct {
 func (el *elector) elect(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) *snapshot.Snapshot {
 	el.countPeers(rows)
 	rows, d := el.settleLocks(ctx, fleet, servers, rows)
-	return &snapshot.Snapshot{
+	s := &snapshot.Snapshot{
 		Now: el.Env.Clock.Now(), Timing: el.Env.Timing, Servers: servers, Previous: el.Previous, Graph: topology.NewGraph(servers),
 		Rows: rows, Election: d,
 	}
+	el.older = el.older.after(s, el.Rosters, el.Config.TrustedLockUsers)
+	s.OlderMonitor = el.older.text
+	return s
 }
 
 // settleLocks runs the election and carries out its lock actions, counting again
