@@ -55,7 +55,7 @@ func (k *console) look(m members.Member, l members.List, skip bool) (sv recovery
 		sv.Found, _ = k.table.Parse(&a.tables[0])
 	}
 	for name, r := range s.state {
-		if version, _ := strconv.ParseUint(r.version, 10, 64); name != statetable.StampName {
+		if version, _ := strconv.ParseUint(r.version, 10, 64); !timeless(name) {
 			sv.Rows[name] = statetable.Row{Name: name, Value: r.value, Version: version}
 		}
 	}
