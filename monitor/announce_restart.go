@@ -28,3 +28,16 @@ func (in *inbox) noteStopHook(s *snapshot.Snapshot, c Command) {
 		_, _ = in.announceRestart(s, Command{Server: c.From, DryRun: c.DryRun}) // the switchover reports the same errors
 	}
 }
+
+// takesOut names the server that an operator may stop as soon as the command is answered; "" for none.
+func (c Command) takesOut() string {
+	switch {
+	case c.DryRun:
+		return ""
+	case c.Action == ActSwitchover:
+		return c.From
+	case c.Action == ActMaintenance, c.Action == ActAnnounceRestart:
+		return c.Server
+	}
+	return ""
+}

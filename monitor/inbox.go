@@ -96,6 +96,9 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 		in.Runner.Persist(ctx, x) // the operator may stop the servers or this monitor as soon as it has answered
 		answer.reply.Text += in.Store.Caveat(s)
 	}
+	if server := a.cmd.takesOut(); server != "" && answer.err == nil && s.Election.Role != election.Secondary {
+		answer.reply.Text += in.leader.AllowWork(ctx, x, server)
+	}
 	in.Runner.Publish()
 	send := func(remark string) {
 		answer.reply.Text += remark

@@ -58,7 +58,7 @@ func (pl planner) candidate(i, to int) acks.Candidate {
 func (pl planner) candidatesFor(to int) []acks.Candidate {
 	var ready, slow, spare, leaving, doubtful []acks.Candidate
 	for i := range pl.c.Servers {
-		if !pl.willFollow(i, to) {
+		if !pl.willFollow(i, to) || pl.c.leavesOut(i) {
 			continue
 		}
 		switch c := pl.candidate(i, to); {
@@ -100,6 +100,8 @@ func (pl planner) chooseAcknowledgers(to int, candidates []acks.Candidate) ackno
 	remedy := ""
 	if k := slices.IndexFunc(candidates, func(x acks.Candidate) bool { return x.Fixed && !x.Acknowledges }); k >= 0 {
 		remedy = c.Servers[candidates[k].Index].AcknowledgeRemedy(true)
+	} else if c.OlderMonitor != "" && acks.Partner(c.Servers, c.Primary) >= 0 {
+		remedy = "upgrade or stop the other monitor. One server of a pair cannot go on alone while " + c.OlderMonitor
 	} else if rule.CrossSite {
 		remedy = "add or repair a replica outside the site of " + c.Servers[to].Name + `; or set no_acknowledger = "async"`
 	}
@@ -163,7 +165,7 @@ func (pl planner) keepsOtherAccount(i int) bool {
 // goesAsynchronous reports whether a failover leaves semi-sync off on the new primary. A replica that is only busy,
 // or that is about to be rejoined, is waited for.
 func (pl planner) goesAsynchronous(a acknowledgers, to int) bool {
-	allowed := pl.p.NoAcknowledger == operation.NoAcknowledgerAsync && !pl.p.LeaveSemiSync
+	allowed := pl.p.NoAcknowledger == operation.NoAcknowledgerAsync && !pl.p.LeaveSemiSync || pl.c.mayGoAlone()
 	return allowed && a.hang().Code != "" && a.missing+a.refusing > pl.rejoining(to)
 }
 
@@ -245,7 +247,7 @@ func (pl planner) joining(i int) acks.Wish {
 	rule.StandIn = false
 	s := &c.Servers[i]
 	own := acks.Candidate{Index: i, Acknowledges: s.SemiSync.ReplicaOn || pl.demoteSemiSync(*s).acknowledges,
-		Fixed: pl.p.LeaveSemiSync || !s.SemiSync.Known, Reserve: true}
+		Fixed: pl.p.LeaveSemiSync || !s.SemiSync.Known || c.leavesOut(i), Reserve: true}
 	var candidates []acks.Candidate
 	for j := range c.Servers {
 		if o := &c.Servers[j]; j != c.Primary && j != i && o.Up() && !own.Acknowledges {

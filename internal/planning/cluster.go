@@ -89,6 +89,12 @@ type Cluster struct {
 	// SemiSync is what the primary side of semi-synchronous replication is to be set to; the zero
 	// value where that is not known.
 	SemiSync topology.SemiSync
+	// Alone is the row that names the only server that may confirm commits without an acknowledgement. KeepsAlone is true if
+	// operations have to consult that row, and MayGoAlone if the policy and the other monitors let a pair use it.
+	Alone                  evidence.Alone
+	KeepsAlone, MayGoAlone bool
+	// OlderMonitor is that of the snapshot.
+	OlderMonitor string
 	// AsynchronousSince names the replicas that are known to acknowledge nothing, each with the position
 	// after which every commit has waited for the acknowledgement of another configured server.
 	AsynchronousSince map[string]gtid.Position
@@ -114,7 +120,7 @@ func (c Cluster) Facts() evidence.Facts {
 	return evidence.Facts{
 		Scene: evidence.Scene{Servers: c.Servers, Graph: c.Graph, Primary: c.Primary},
 		Now:   c.Now, Gaps: c.Gaps, Had: c.Had,
-		AsynchronousSince: c.AsynchronousSince, Unacknowledged: c.Unacknowledged, Recorded: c.SemiSync,
+		AsynchronousSince: c.AsynchronousSince, Unacknowledged: c.Unacknowledged, Recorded: c.SemiSync, Alone: c.Alone,
 	}
 }
 

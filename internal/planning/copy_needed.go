@@ -89,7 +89,7 @@ func (c Cluster) aheadOfReplicas(i int) bool {
 func (c Cluster) needsAcknowledger(i int, rule acks.Rule) string {
 	primary, name := &c.Servers[c.Primary], c.Servers[i].Name
 	left := acks.Without(name, rule.Standings(c.Servers, c.Graph, c.Primary), primary.SemiSync.Acknowledgements())
-	if !primary.SemiSync.Blocks() || left.Suffices() {
+	if !primary.SemiSync.Blocks() || left.Suffices() || c.mayGoAlone() {
 		return ""
 	}
 	return fmt.Sprintf("%s is needed to acknowledge the commits of %s, which has too few other semi-sync replicas in service",

@@ -108,8 +108,10 @@ func (f *failoverPlanner) abandonUnacknowledged(donor int) (reason string) {
 func (f *failoverPlanner) promote(plan Plan, i int, channel string, first ...reconcile.Duty) (Plan, error) {
 	to, a := f.c.Servers[i], f.pl.acknowledgers(i)
 	semiSync := f.semiSync
+	alone := f.pl.goesAsynchronous(a, i)
+	plan.Steps = f.withAloneRow(plan.Steps, i, alone)
 	switch {
-	case f.pl.goesAsynchronous(a, i):
+	case alone:
 		semiSync = topology.SemiSync{}
 		plan.warning = "semi-sync is off on " + to.Name + ", because too few replicas are left to acknowledge: " +
 			"until they have caught up, another failure loses committed transactions"
@@ -255,7 +257,8 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 		thrownAway := reason.Code == evidence.CodeThrownAway // as by an operator who made the server writable
 		diverged := reason.Code == evidence.CodeDiverged     // as an earlier primary that is still writable
 		uncompared := reason.Code == evidence.CodeNoGTID && to.Name != f.c.Successor
-		if (thrownAway && f.pl.p.RelayLog != operation.RelayLogProceed) || (!thrownAway && unchecked) || diverged || uncompared {
+		decisive := diverged || uncompared || reason.Code == evidence.CodeSuspended
+		if (thrownAway && f.pl.p.RelayLog != operation.RelayLogProceed) || (!thrownAway && unchecked) || decisive {
 			f.k.object(reason)
 		}
 	}
@@ -279,7 +282,7 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	plan.Steps = append(plan.Steps, early.after(takeOver, f.from.Name)...)
+	plan.Steps = append(f.withAloneRow(plan.Steps, i, f.pl.goesAsynchronous(f.pl.acknowledgers(i), i)), early.after(takeOver, f.from.Name)...)
 	plan.intent.Adopts = true
 	return f.followUp(plan, i, f.semiSync.PrimaryOn, nil, early)
 }

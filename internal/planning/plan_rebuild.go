@@ -375,7 +375,7 @@ func (x *rebuildPlanner) join(c Cluster, position gtid.Position, shown string) (
 	}
 	readOnly := waitStep("confirm read-only", t.Name,
 		"read_only is set", statementLimit, t.Name+" is back in service as a replica", isReadOnly(t.Name))
-	return slices.Concat(restore, b.demotionSQL(t), repoint, []Step{readOnly}), nil
+	return slices.Concat(c.giveAloneRow(t.Name), restore, b.demotionSQL(t), repoint, []Step{readOnly}), nil
 }
 
 // setPosition removes the copied channels, and makes the GTID history match the data. A clone brings its history along.

@@ -80,7 +80,8 @@ func PlanRejoin(c Cluster, p operation.Policy, r Request, h History) (Plan, erro
 	if r.Automatic && reason == "" {
 		reason = "an interrupted operation has left " + j.s.Name + " with another source"
 	}
-	return Plan{Kind: operation.Rejoin, To: j.s.Name, Reason: reason, Overrides: k.overrides, Steps: append(j.stopWrites(), follow...)}, nil
+	steps := slices.Concat(j.stopWrites(), c.giveAloneRow(j.s.Name), follow)
+	return Plan{Kind: operation.Rejoin, To: j.s.Name, Reason: reason, Overrides: k.overrides, Steps: steps}, nil
 }
 
 // newRejoin finds the two servers. ok is false after a refusal that leaves nothing to check.

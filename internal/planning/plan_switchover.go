@@ -191,8 +191,9 @@ func (w *switchoverPlanner) checkCommits(i int, shortage topology.Fault) {
 }
 
 // checkDeparture leaves a primary that is about to stop to the failover, if only that would let target i commit without it.
+// In a pair, the announced stop lets the target go on alone.
 func (w *switchoverPlanner) checkDeparture(i int) {
-	if !w.stopping() || !w.b.p.AutoFailover {
+	if !w.stopping() || !w.b.p.AutoFailover || w.c.mayGoAlone() {
 		return
 	}
 	without := w.b.planner

@@ -39,7 +39,13 @@ func (pl planner) facts() evidence.Facts {
 	return f
 }
 
-func (pl planner) primarySemiSync() topology.SemiSync { return pl.c.Facts().SemiSync() }
+// primarySemiSync is the primary side that a successor takes over. The permission to go on alone does not pass to it.
+func (pl planner) primarySemiSync() topology.SemiSync {
+	if p := &pl.c.Servers[pl.c.Primary]; p.Writable() && !p.SemiSync.PrimaryOn && pl.c.SemiSync.PrimaryOn && pl.c.Alone.Names(p.Name) {
+		return pl.c.SemiSync
+	}
+	return pl.c.Facts().SemiSync()
+}
 
 // preamble is what a server needs before its replication is stopped and changed.
 type preamble struct {

@@ -107,7 +107,7 @@ func advice(in *Input, f *planning.Forecast) []string {
 			name+" is applying a long statement: if it alone receives the last transaction, the failover waits for that to end")
 	}
 	if f.Asynchronous {
-		out = append(out, `after the failover semi-sync is off until a replica has caught up (no_acknowledger = "async")`)
+		out = append(out, "after the failover semi-sync is off until a replica has caught up")
 	}
 	return out
 }

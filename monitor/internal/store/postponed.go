@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -60,17 +59,6 @@ func (st *Store) urgency(s *snapshot.Snapshot, server string) allowance.Urgency 
 		return max(st.lacks[server], allowance.Urgent)
 	}
 	return st.lacks[server]
-}
-
-// throughGate returns the context for one write to each of the servers.
-func (st *Store) throughGate(ctx context.Context, s *snapshot.Snapshot, targets []*topology.Server) context.Context {
-	primary, _ := s.Current()
-	preflights := allowance.Preflights{}
-	for _, sv := range targets {
-		st.tried[sv.Name] = st.urgency(s, sv.Name)
-		preflights[sv.Name] = st.gate.Preflight(sv, primary, st.table().String(), st.tried[sv.Name])
-	}
-	return allowance.WithPreflights(allowance.ForState(ctx), preflights)
 }
 
 // postponed says why the write of a stale copy waits; "" if it does not.

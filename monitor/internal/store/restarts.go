@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -17,7 +18,7 @@ const (
 )
 
 // RestartRows store when each server's stop hook last announced a restart. A row's time is all that it says.
-// They only hold back alarms, so they are not part of State, which decisions read.
+// They hold back alarms, and let the primary of a pair go on alone.
 type RestartRows struct {
 	perServer[struct{}]
 	announcedAt map[string]time.Duration
@@ -69,4 +70,10 @@ func (r *RestartRows) Announced(s *snapshot.Snapshot, server string) bool {
 	}
 	sv := s.Server(server)
 	return !sv.Up() || s.Now-max(at, sv.StartedAt) < restartOver
+}
+
+// Pending reports whether a server has announced a restart and is still in the run that is about to end.
+func (r *RestartRows) Pending(s *snapshot.Snapshot, server string) bool {
+	sv := s.Server(server)
+	return r.Announced(s, server) && (!sv.Up() || evidence.BootOf(sv).RanAt(r.announcedAt[server]))
 }

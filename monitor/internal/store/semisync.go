@@ -47,12 +47,20 @@ func (s SemiSync) LostBy(p *topology.Server, session uint64) bool {
 	return s.session != session || s.boot != evidence.BootOf(p)
 }
 
-// Suspended reports whether a failover has left semi-sync off on the primary for lack of replicas: the
-// recorded settings are still those of its predecessor.
-func (s SemiSync) Suspended(p *topology.Server, policy *operation.Policy) bool {
-	allowed := policy.NoAcknowledger == operation.NoAcknowledgerAsync && !policy.LeaveSemiSync
-	off := p.SemiSync.Known && !p.SemiSync.PrimaryOn
-	return allowed && off && s.Settings.PrimaryOn && s.server != p.Name
+// Suspended reports whether a monitor has left semi-sync off on the primary for lack of replicas. Either the row "alone" permits
+// that, or the policy does and the recorded settings are still those of the primary that a failover has replaced.
+func (s *State) Suspended(p *topology.Server, policy *operation.Policy) bool {
+	byPolicy := policy.NoAcknowledger == operation.NoAcknowledgerAsync && s.SemiSync.server != p.Name
+	return s.lacksSemiSync(p) && !policy.LeaveSemiSync && (byPolicy || s.Alone.Permits(p.Name))
+}
+
+// WentAlone reports whether a monitor, and not an operator, has turned semi-sync off. It may have lost the permission since.
+func (s *State) WentAlone(p *topology.Server) bool {
+	return s.lacksSemiSync(p) && s.Alone.Names(p.Name)
+}
+
+func (s *State) lacksSemiSync(p *topology.Server) bool {
+	return p.SemiSync.Known && !p.SemiSync.PrimaryOn && s.SemiSync.Settings.PrimaryOn
 }
 
 // SuspendedByRecovery returns the settings that a primary is to get back once it has enough replicas.
@@ -89,7 +97,7 @@ func (r *semiSyncRow) presume(s *snapshot.Snapshot) {
 }
 
 func (r *semiSyncRow) record(p *topology.Server, session uint64) {
-	if !p.SemiSync.Known || r.st.env.Policy.LeaveSemiSync || !p.Writable() || r.st.state.SemiSync.LostBy(p, session) {
+	if !p.SemiSync.Known || r.st.env.Policy.LeaveSemiSync || !p.Writable() || r.st.state.SemiSync.LostBy(p, session) || r.st.state.WentAlone(p) {
 		return
 	}
 	before := statetable.SemiSyncOf(r.st.state.SemiSync.server, r.st.state.SemiSync.Settings)

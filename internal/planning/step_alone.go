@@ -1,0 +1,98 @@
+package planning
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
+)
+
+// AloneTask is what a step does with the row "alone", which names the only server that may confirm commits without an acknowledgement.
+type AloneTask uint8
+
+// The tasks.
+const (
+	// ConfirmAlone reads the row afresh, and fails if it names another server than the successor.
+	ConfirmAlone AloneTask = iota
+	// ClaimAlone also makes the row name the successor, and SeizeAlone does so whichever server it names.
+	ClaimAlone
+	SeizeAlone
+	// GiveAlone copies the primary's claim to a server that is about to replicate.
+	GiveAlone
+)
+
+// aloneKeeper is the Servers of a monitor that stores the row.
+type aloneKeeper interface {
+	Alone(ctx context.Context, task AloneTask, server string) error
+}
+
+// aloneRow is the kind of step that carries out such a task.
+type aloneRow struct {
+	task AloneTask
+	what string
+}
+
+func (a aloneRow) describe() (text, undo string) { return "state table: " + a.what, "" }
+
+func (a aloneRow) poll(x *execution) result {
+	if at := &x.lane.attempt; at.problem != "" && x.late {
+		return abort(at.problem)
+	}
+	return result{status: due}
+}
+
+func (a aloneRow) send(x *execution) result {
+	k, keeps := x.s.(aloneKeeper)
+	if !keeps {
+		return done("")
+	}
+	if err := k.Alone(x.ctx, a.task, x.step.Server); err != nil {
+		x.lane.attempt.problem, x.lane.attempt.retryAt = err.Error(), x.s.Now()+resendPause
+		return result{status: busy}
+	}
+	return done("")
+}
+
+// mayGoAlone reports whether the cluster is a pair in which one server may confirm commits without the other.
+func (c Cluster) mayGoAlone() bool { return c.MayGoAlone && acks.Partner(c.Servers, c.Primary) >= 0 }
+
+// leavesOut reports whether server i is not made to acknowledge, because it only votes in such a pair. If a delayed replica
+// had the only copy of a commit, no failover could get that commit.
+func (c Cluster) leavesOut(i int) bool {
+	return c.mayGoAlone() && i != c.Primary && i != acks.Partner(c.Servers, c.Primary)
+}
+
+// withAloneRow adds the step after which the failed primary cannot go on alone, and successor i can if alone is true.
+// The step comes early, because the last check of the replicas must be followed by the promotion at once.
+func (f *failoverPlanner) withAloneRow(steps []Step, i int, alone bool) []Step {
+	to := f.c.Servers[i]
+	if !f.c.KeepsAlone {
+		return steps
+	}
+	name, after := "store permission", "only "+to.Name+" may confirm commits alone"
+	action := aloneRow{ClaimAlone, "name " + to.Name + " as the server that may confirm commits alone"}
+	switch {
+	case f.r.Force && !f.pl.facts().Unrivalled(i, f.c.Alone).OK():
+		action.task = SeizeAlone
+	case !alone:
+		name, after = "check permission", "no other server may confirm commits alone"
+		action = aloneRow{ConfirmAlone, "read which server may confirm commits alone"}
+	}
+	step := newStep(name, to.Name, statementLimit, after, action)
+	step.optional = f.r.Force && action.task == ConfirmAlone
+	unlocked := 0 // a backup's lock would keep the row from being written
+	if release := releaseLocks(to); len(steps) >= len(release) && len(release) > 0 && steps[0].Name == release[0].Name {
+		unlocked = len(release)
+	}
+	return slices.Insert(slices.Clone(steps), unlocked, step)
+}
+
+// giveAloneRow keeps a server that is about to replicate from being promoted without what the primary has confirmed alone.
+func (c Cluster) giveAloneRow(server string) []Step {
+	primary := c.Servers[c.Primary].Name
+	if !c.KeepsAlone || !c.Alone.Names(primary) {
+		return nil
+	}
+	return []Step{newStep("copy permission", server, statementLimit, server+" is not promoted before it has caught up",
+		aloneRow{GiveAlone, "store that " + primary + " confirms commits alone"})}
+}

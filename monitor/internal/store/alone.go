@@ -1,0 +1,238 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/internal/planning"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// forcedStride lets a forced claim outrank the claims that the failed primary has stored only on itself.
+const forcedStride = 1000
+
+// AloneRow reads and writes State.Alone, whose rules are in package evidence. Unlike other rows, it is never merged: each
+// copy changes only by a compare-and-swap, and counts only once it has been read back.
+type AloneRow struct{ st *Store }
+
+// Applies reports whether a server may be going on alone, or may begin to.
+func (r AloneRow) Applies(s *snapshot.Snapshot) bool {
+	return r.st.Persistent() && (r.st.state.Alone.InUse() || acks.Partner(s.Servers, s.Index(s.Primary.Current)) >= 0)
+}
+
+// outdated reports whether the primary's semi-sync contradicts the row as it was last read.
+func (r AloneRow) outdated(s *snapshot.Snapshot) bool {
+	p, _ := s.Current()
+	state := &r.st.state
+	return p != nil && p.Writable() && state.SemiSync.Settings.PrimaryOn && r.Applies(s) && state.Alone.Names(p.Name) == p.SemiSync.PrimaryOn
+}
+
+// take notes the answers to a query that includes the row.
+func (r AloneRow) take(calls []planning.Call, answers []planning.Answer) (read []string) {
+	var copies evidence.Alone
+	for _, server := range r.st.env.Servers {
+		c := r.st.state.Alone.Copy(server)
+		c.Remembered = true
+		if i := slices.IndexFunc(calls, func(c planning.Call) bool { return c.Server == server }); i >= 0 {
+			if found, ok := aloneCopyIn(server, answers[i]); ok {
+				c, read = found, append(read, server)
+			}
+		}
+		copies = append(copies, c)
+	}
+	r.st.state.Alone = copies
+	return read
+}
+
+func aloneCopyIn(server string, a planning.Answer) (c evidence.AloneCopy, ok bool) {
+	c.On = server
+	if a.Err != nil || len(a.Tables) == 0 {
+		return c, a.Err == nil || statetable.Missing(a.Code)
+	}
+	row, found := rowNamed(&a.Tables[0], statetable.AloneName)
+	if !found {
+		return c, true
+	}
+	var value statetable.Alone
+	version, _, err := row.Uint("version")
+	if err != nil || json.Unmarshal([]byte(row.String("value")), &value) != nil {
+		return c, false
+	}
+	c.Names, c.Version = value.Server, version
+	return c, true
+}
+
+// Read reads the row afresh, and names the servers on which that has succeeded.
+func (r AloneRow) Read(ctx context.Context, x *executor.Executor) (read []string) {
+	s := x.Snapshot
+	var calls []planning.Call
+	for i := range s.Servers {
+		if sv := &s.Servers[i]; sv.Up() && sv.SameAs == "" {
+			calls = append(calls, planning.Call{Server: sv.Name, SQL: r.st.table().SelectAlone(), Reads: true,
+				Limit: s.Timing.Timeout, Patience: s.Timing.Timeout / 2})
+		}
+	}
+	return r.take(calls, x.Execute(serversql.OnLockConnection(ctx, s.Timing.Timeout), calls))
+}
+
+// Quorum returns the rule for the servers of a snapshot.
+func (AloneRow) Quorum(s *snapshot.Snapshot) evidence.AloneQuorum {
+	return evidence.AloneQuorum{Servers: s.Servers, Mode: s.Election.Tally.Mode}
+}
+
+// Confirm reads the row afresh, and fails unless it lets server i lead.
+func (r AloneRow) Confirm(ctx context.Context, x *executor.Executor, i int) error {
+	if !r.Quorum(x.Snapshot).ToLead(i, r.Read(ctx, x)) {
+		return errors.New("too few servers show whether another server confirms commits alone")
+	}
+	return r.unrivalled(x.Snapshot, i)
+}
+
+func (r AloneRow) unrivalled(s *snapshot.Snapshot, i int) error {
+	if v := s.Scene().Unrivalled(i, r.st.state.Alone); !v.OK() {
+		return errors.New(v[0].Text)
+	}
+	return nil
+}
+
+// ClaimAsSuccessor names the server that a failover is about to promote. forced overrides another server's claim.
+func (r AloneRow) ClaimAsSuccessor(ctx context.Context, x *executor.Executor, i int, forced bool) error {
+	quorum := r.Quorum(x.Snapshot)
+	return r.claim(ctx, x, i, forced, func(servers []string) bool { return quorum.ToLead(i, servers) })
+}
+
+// ClaimAsPrimary names the primary, so that it can go on without its partner.
+func (r AloneRow) ClaimAsPrimary(ctx context.Context, x *executor.Executor, i, partner int) error {
+	quorum, name := r.Quorum(x.Snapshot), x.Snapshot.Servers[i].Name
+	return r.claim(ctx, x, i, false, func(servers []string) bool {
+		return quorum.ToPart(i, partner, servers) || r.st.state.Alone.Permits(name) && quorum.ToLead(i, servers)
+	})
+}
+
+// claim names server i on enough servers, and in its own copy last. It also rewrites copies that name the server already,
+// so that a late statement of a monitor which was ending the row fails.
+func (r AloneRow) claim(ctx context.Context, x *executor.Executor, i int, forced bool, enough func(servers []string) bool) error {
+	s, state := x.Snapshot, &r.st.state
+	name, targets := s.Servers[i].Name, r.writable(s, r.Read(ctx, x))
+	version := state.Alone.Version() + 1
+	var yielding []string // their own copies would still permit them to go on alone
+	if forced {
+		version += forcedStride
+	} else if err := r.unrivalled(s, i); err != nil {
+		return err
+	} else {
+		yielding = state.Alone.Rivals(name)
+	}
+	suffice := func(servers []string) bool {
+		return enough(servers) && !slices.ContainsFunc(yielding, func(rival string) bool { return !slices.Contains(servers, rival) })
+	}
+	if !suffice(targets) {
+		return r.notStored(name, targets)
+	}
+	others := slices.DeleteFunc(targets, func(server string) bool { return server == name })
+	own := state.Alone.Copy(name)
+	stored := append(r.swap(ctx, x, others, name, version), name)
+	if !suffice(stored) {
+		return r.notStored(name, stored)
+	}
+	if state.Alone.Copy(name) != own || len(r.swap(ctx, x, []string{name}, name, version)) == 0 || !state.Alone.Permits(name) {
+		return r.notStored(name, others)
+	}
+	return nil
+}
+
+func (r AloneRow) notStored(name string, stored []string) error {
+	missing := slices.DeleteFunc(slices.Clone(r.st.env.Servers), func(server string) bool { return slices.Contains(stored, server) })
+	return fmt.Errorf("the permission for %s to confirm commits alone cannot be stored on %s", name, strings.Join(missing, " or "))
+}
+
+// writable returns those of some servers whose table this monitor may write.
+func (r AloneRow) writable(s *snapshot.Snapshot, servers []string) []string {
+	return slices.DeleteFunc(slices.Clone(servers), func(name string) bool {
+		return !r.st.canWrite(s, s.Index(name)) || r.st.restores.loading(name)
+	})
+}
+
+// Spread gives the primary's claim to the servers of the last read that lack it.
+func (r AloneRow) Spread(ctx context.Context, x *executor.Executor) error {
+	return r.copyTo(ctx, x, r.writable(x.Snapshot, r.st.env.Servers))
+}
+
+// Give is Spread for a server that is about to replicate from the primary. The row is read afresh, as a rebuild may have replaced it.
+func (r AloneRow) Give(ctx context.Context, x *executor.Executor, server string) error {
+	if read := r.Read(ctx, x); !slices.Contains(read, server) || !slices.Contains(read, x.Snapshot.Primary.Current) {
+		return r.notStored(x.Snapshot.Primary.Current, read)
+	}
+	return r.copyTo(ctx, x, []string{server})
+}
+
+func (r AloneRow) copyTo(ctx context.Context, x *executor.Executor, servers []string) error {
+	alone, primary := r.st.state.Alone, x.Snapshot.Primary.Current
+	own := alone.Copy(primary)
+	lacking := slices.DeleteFunc(servers, func(server string) bool { return alone.Copy(server).Remembered || alone.Copy(server).Names == primary })
+	if !own.Own() || own.Remembered || len(lacking) == 0 {
+		return nil
+	}
+	if !alone.Permits(primary) {
+		return errors.New(alone.Rivals(primary)[0] + " has been allowed to confirm commits alone too")
+	}
+	if stored := r.swap(ctx, x, lacking, primary, alone.Version()+1); len(stored) < len(lacking) {
+		return fmt.Errorf("%s could not store that %s confirms commits alone", strings.Join(lacking, " or "), primary)
+	}
+	return nil
+}
+
+// End clears the row, beginning with the copies that permit their servers to go on alone. It follows a Read.
+func (r AloneRow) End(ctx context.Context, x *executor.Executor) error {
+	s, state := x.Snapshot, &r.st.state
+	version := state.Alone.Version() + 1
+	var first, rest []string
+	for _, c := range state.Alone {
+		switch {
+		case c.Remembered && state.Alone.Names(c.On):
+			return errors.New("the table of " + c.On + " cannot be read")
+		case c.Remembered:
+		case c.Own():
+			first = append(first, c.On)
+		default:
+			rest = append(rest, c.On)
+		}
+	}
+	if len(r.swap(ctx, x, r.writable(s, first), "", version)) < len(first) || len(r.swap(ctx, x, r.writable(s, rest), "", version)) < len(rest) {
+		return errors.New("the table could not be written on every server")
+	}
+	return nil
+}
+
+// swap changes the copies of some servers unless they have changed since they were read. It reads the row back, and names the
+// servers that have the new value.
+func (r AloneRow) swap(ctx context.Context, x *executor.Executor, servers []string, names string, version uint64) (stored []string) {
+	if len(servers) == 0 || x.Verify(ctx) != nil {
+		return nil
+	}
+	st, s := r.st, x.Snapshot
+	var targets []*topology.Server
+	for _, server := range servers {
+		targets = append(targets, s.Server(server))
+	}
+	st.state.WroteAt = x.Now()
+	st.send(ctx, x, targets, s.Timing.Timeout/2, func(server string) ([]string, allowance.Urgency) {
+		read := st.state.Alone.Copy(server).Version
+		return []string{st.table().SwapAlone(statetable.Alone{Server: names}, read, version, st.env.Monitor)}, allowance.Critical
+	})
+	r.Read(ctx, x)
+	return slices.DeleteFunc(slices.Clone(servers), func(server string) bool {
+		return st.state.Alone.Copy(server) != evidence.AloneCopy{On: server, Names: names, Version: version}
+	})
+}
