@@ -65,8 +65,8 @@ integration: ## run the tests against real servers for each of VERSIONS (10.5 10
 	@integration/versions.sh $(if $(RUN),-run '$(RUN)') $(VERSIONS)
 
 .PHONY: life
-life: ## take one cluster of each of VERSIONS through EVENTS (48) failures and procedures; SEED=N repeats a life
-	@TESTPACKAGES=./integration/life TESTTIMEOUT=0 TESTFLAGS='-events=$(or $(EVENTS),48) -seed=$(or $(SEED),$(shell date +%s))' \
+life: ## take one cluster of each of VERSIONS through EVENTS (48) failures and procedures; SEED=N repeats a life; LAYOUT=pair or witness
+	@TESTPACKAGES=./integration/life TESTTIMEOUT=0 TESTFLAGS='-events=$(or $(EVENTS),48) -layout=$(LAYOUT) -seed=$(or $(SEED),$(shell date +%s))' \
 		integration/versions.sh -run '^TestLife$$' $(VERSIONS)
 
 .PHONY: lint lint-go lint-shell lint-workflow
@@ -101,8 +101,8 @@ bench: setup ## run all benchmarks
 
 DURATION ?= 2m
 .PHONY: sim
-sim: ## run the simulation for DURATION (2m) or a number of SEEDS, starting at seed FIRST (the current time); SEED=N replays one run
-	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/test/sim $(if $(SEED),-seed=$(SEED),$(if $(SEEDS),-seeds=$(SEEDS),-for=$(DURATION)) -first=$(or $(FIRST),$$(date +%s)))
+sim: ## run the simulation for DURATION (2m) or a number of SEEDS, starting at seed FIRST (the current time); SEED=N replays one run; LAYOUT=pair|witness|delayed
+	$(GO) test -count=1 -v -timeout 0 -run '^TestInvariants$$' ./internal/test/sim $(if $(LAYOUT),-layout=$(LAYOUT)) $(if $(SEED),-seed=$(SEED),$(if $(SEEDS),-seeds=$(SEEDS),-for=$(DURATION)) -first=$(or $(FIRST),$$(date +%s)))
 
 .PHONY: sim-hashes
 sim-hashes: ## hash the monitors' behavior in SEEDS (2000) runs from FIRST (1), to compare two commits; SEED=N prints the hashed trace

@@ -24,6 +24,9 @@ func (s *server) swapAlone(sql string, out *answer) bool {
 		out.err = sqlError(1146, "Table 'lockstep.state' doesn't exist")
 	case cmp.Or(s.state[statetable.AloneName].version, m[3]) == m[3]:
 		s.state[statetable.AloneName] = stateRow{value: unescape.Replace(m[1]), version: m[2]}
+		if s.c.onAloneWrite != nil {
+			s.c.onAloneWrite()
+		}
 	}
 	return true
 }

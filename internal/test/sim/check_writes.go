@@ -17,7 +17,7 @@ type publication struct {
 	decided time.Duration
 }
 
-// protected reports whether P1 applies to a write: a replica has acknowledged it, and it is not excused yet.
+// protected reports whether P1 applies to a write: it is safe, and it is not excused yet.
 func (w *write) protected() bool { return w.acked && w.safe && !w.lost }
 
 // reaches reports whether a server is reachable from a monitor, and the monitor knows that.
@@ -36,7 +36,7 @@ func (k *checker) complete(p publication) {
 	k.keepsFilteredRows(p)
 	k.keepsTrialOut(p)
 	for _, w := range k.writes {
-		if !w.protected() || p.server.keeps(w) {
+		if !w.protected() || p.server.keeps(w) || k.cutOffFrom(p, w) {
 			continue
 		}
 		w.lost = true
@@ -68,7 +68,7 @@ func (k *checker) missing(p publication, w *write) (fault string) {
 	case p.before == s && (!s.cnf.readOnly || s.opened) && (s.wrote || !slices.ContainsFunc(holders, m.reaches)) && len(holders) > 0 &&
 		k.excuses(p1StartsWritable):
 		return "" // clients wrote to it before a monitor could probe it, or can while the monitor waits for a replica
-	case p.before != s && !m.reaches(w.by) && w.unseenAcknowledger() && !m.sawReceived(w.by, w) && k.excusesReconnection(p1MissedReplica):
+	case p.before != s && w.by != nil && !m.reaches(w.by) && w.unseenAcknowledger() && !m.sawReceived(w.by, w) && k.excusesReconnection(p1MissedReplica):
 		return ""
 	case thrown && !k.truncated[w.gtid] && visibleAt+m.noticed() < m.local(thrownAt):
 		return s.name + " had received it and has discarded it"
@@ -186,6 +186,7 @@ func (k *checker) acked(w *write, by *server) {
 	if by == nil && k.c.opt.SemiSync && len(k.c.monitors) > 0 {
 		k.unacknowledged(w)
 	}
+	k.oneHistory(w)
 	if w.on == k.turned.from {
 		k.kept(w)
 	}
@@ -198,6 +199,10 @@ func (k *checker) acked(w *write, by *server) {
 	}
 	k.checks++
 	w.lost = true
+	if by == nil {
+		k.c.w.fail("P1", "%s, which was replaced by %s, confirms %s alone", w.on.name, current.name, w.gtid)
+		return
+	}
 	t := k.c.opt.timing()
 	inFlight, lastProbe := w.sent <= k.publishedAt, k.publishedAt-t.Interval-t.Timeout
 	reconnected := inFlight && slices.ContainsFunc(by.links, func(l *source) bool { return l.resumed > lastProbe }) ||
@@ -226,6 +231,8 @@ func (k *checker) unacknowledged(w *write) {
 	case w.unmanaged:
 		k.unmanagedPrimary = k.unmanagedPrimary || s == k.published // its successors are set up like it
 		k.excuse(p4Unmanaged)
+	case s.named() == s.name:
+		w.safe = true
 	case k.relaxed, c.opt.Layout.NoAcknowledger == operation.NoAcknowledgerAsync && (k.alone == s || !c.acknowledges(s)):
 		k.relaxed = true
 		k.excuse(p4NoAcknowledger)

@@ -19,7 +19,7 @@ type write struct {
 	boots int
 	at    time.Duration // when it was logged
 	// acked is set when the client was told that it is done, safe where a replica
-	// had it by then.
+	// had it by then, or the row "alone" let its server confirm it.
 	acked, safe bool
 	ackedAt     time.Duration
 	lost        bool // already reported, or excused

@@ -91,6 +91,8 @@ type Options struct {
 	FenceMinority bool `json:"fence_minority"`
 	// Rebuild has people ask for rebuilds.
 	Rebuild bool `json:"rebuild"`
+	// Dumps has a rebuild leave the tables of Lockstep on the target as they are. A physical copy brings those of the donor.
+	Dumps bool `json:"dumps,omitempty"`
 	// Strangers makes the monitors take one another for those of another program, as beside
 	// MaxScale: nobody knows then what a holder of locks does when its connection is silent.
 	Strangers bool `json:"strangers"`
@@ -234,6 +236,8 @@ type cluster struct {
 	// lists are the stored server lists by version; nil in a run that does not change the list.
 	lists       map[uint64]string
 	onListWrite func()
+	// onAloneWrite is called when a server's copy of the row "alone" has changed.
+	onAloneWrite func()
 	// onStatement is called when a server carries out a statement that a monitor has sent as a part of its work.
 	onStatement func(m *instance, s *server, sql string)
 	// configure lets a test change the configuration of each monitor that starts.
@@ -318,11 +322,17 @@ func newCluster(seed uint64, o Options, keep bool) *cluster {
 		c.servers = append(c.servers, s)
 	}
 	for i, s := range c.servers[1:] {
+		if s.witness() {
+			continue
+		}
 		from := c.servers[0]
 		if o.Chain && i > 0 {
 			from = c.servers[1]
 		}
 		l := &source{s: s, host: from.name, from: from, io: true, sql: true}
+		if s.index == o.Servers-1 {
+			l.delay = o.Layout.Delay
+		}
 		s.links = append(s.links, l)
 		l.startReceiver()
 	}
@@ -524,6 +534,9 @@ func (c *cluster) command(m *instance, cmd monitor.Command) {
 	}
 	if cmd.Force && cmd.Action == monitor.ActSwitchover {
 		c.check.unlogged = nil // the operator gives those rows up
+	}
+	if cmd.Force && cmd.Action == monitor.ActFailover && c.check.published != nil {
+		c.check.giveUp(c.check.published)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.asked = make(chan struct{}, 1)

@@ -571,4 +571,4 @@ var faults = append([]fault{
 		}
 	}},
 }, slices.Concat(shutdownFaults, durabilityFaults, failoverFaults, backupFaults, memberFaults,
-	binlogFaults, detachFaults, largeCommitFaults, poolFaults, lateFaults, brakeFaults, firewallFaults)...)
+	binlogFaults, detachFaults, largeCommitFaults, poolFaults, lateFaults, brakeFaults, firewallFaults, pairFaults)...)

@@ -29,6 +29,10 @@ type Layout struct {
 	SilentDelay    time.Duration            `json:"silent_primary_delay,omitempty"`
 	// Filtered servers have a replication filter.
 	Filtered []int `json:"filtered,omitempty"`
+	// Witnesses only vote.
+	Witnesses []int `json:"witnesses,omitempty"`
+	// Delay is by how much the last server is delayed.
+	Delay time.Duration `json:"delay,omitempty"`
 	// Manual monitors have auto_failover off, and hand the majority over.
 	Manual []int `json:"manual,omitempty"`
 }
@@ -87,6 +91,9 @@ func (l Layout) apply(m int, cfg *monitor.Config) {
 	}
 	for _, i := range l.MustNot {
 		cfg.Servers[i].Promotion = topology.MustNot
+	}
+	for _, i := range l.Witnesses {
+		cfg.Servers[i].Witness = true
 	}
 	for _, i := range l.Remote {
 		cfg.Servers[i].Site = "remote"

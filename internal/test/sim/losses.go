@@ -1,6 +1,6 @@
 package sim
 
-// lossOutsideGuarantee is the only permitted cause of a lost write that is no exemption.
+// lossOutsideGuarantee and lossByForce are the only permitted causes of a lost write that are no exemptions.
 const lossOutsideGuarantee = "no guarantee (asynchronous, or several primary monitors allowed)"
 
 // judging charges the exemptions to a write until the returned function is called.
@@ -23,7 +23,7 @@ func (k *checker) checkLosses() {
 		switch {
 		case w.excuse != "":
 			k.c.stats.Lost[w.excuse]++
-		case !k.c.opt.SemiSync || !k.exclusive():
+		case !k.c.opt.SemiSync || !k.exclusive() && !k.splits():
 			k.c.stats.Lost[lossOutsideGuarantee]++
 		default:
 			k.c.w.fail("P1", "the last primary %s lacks %s, which %s confirmed, and no exemption applies",

@@ -122,6 +122,9 @@ func (j *copyJob) replace() {
 	}
 	t.crash("stopped to be rebuilt")
 	j.c.check.deleted(j.m, t)
+	if j.c.opt.Dumps {
+		j.state, j.members = t.state, t.members
+	}
 	t.wipe()
 	j.later(15*time.Second, j.install)
 }
@@ -211,6 +214,7 @@ func (k *checker) deleted(m *instance, t *server) {
 	if k.c.copies[t].automatic {
 		k.discarded(m, t)
 	} else if m.forced[t.name] {
+		k.giveUp(t)
 		return // a person wanted that
 	}
 	for _, w := range k.writes {
@@ -231,7 +235,7 @@ func (k *checker) deleted(m *instance, t *server) {
 			}
 		}
 		switch {
-		case safe, others == 0 && w.on.stores(w):
+		case safe, others == 0 && w.on.stores(w) && (w.on != t || w.by != nil):
 		case k.truncated[w.gtid] && k.excuses(r2BinlogLoss):
 		default:
 			k.c.w.fail("R2", "the data of %s is deleted, which alone beside %s has %s", t.name, w.on.name, w.gtid)
@@ -257,12 +261,12 @@ func (c *cluster) askRebuild(f Fault) (*instance, *server) {
 
 // finish has a person rebuild what was left unfinished, and what nobody has the binary
 // logs for any more. Where no replica acknowledges what the primary writes, a copy of it
-// would not end: semi-sync is turned off there, as the refusal says. Nor would a rebuild
+// would not end: semi-sync is turned off there, as the refusal says, except on a pair. Nor would a rebuild
 // end beside a replica whose replication was left stopped: it is started, as the fault says.
 func (c *cluster) finish(left int) {
 	c.w.after(15*time.Second, func() {
 		if l := c.leader(); l != nil && !c.w.ended {
-			if p := c.primary(); p.running() && p.semi.primary && !c.acknowledges(p) {
+			if p := c.primary(); p.running() && p.semi.primary && !c.acknowledges(p) && !c.opt.installedPair() {
 				p.logf("a person turns semi-sync off")
 				c.check.excuse(l1NoAcknowledger)
 				p.semi.primary, c.check.relaxed = false, true
@@ -332,5 +336,5 @@ func (j *copyJob) idle() bool { return j == nil || j.over || (j.m.gone && !j.all
 func (s *server) outrun() bool {
 	p := s.c.primary()
 	lacks := func(g gtid.GTID) bool { return !s.has(g) }
-	return s != p && slices.ContainsFunc(p.log[:p.base], lacks) && !slices.ContainsFunc(s.log, func(g gtid.GTID) bool { return !p.has(g) })
+	return s != p && !s.witness() && slices.ContainsFunc(p.log[:p.base], lacks) && !slices.ContainsFunc(s.log, func(g gtid.GTID) bool { return !p.has(g) })
 }

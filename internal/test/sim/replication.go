@@ -59,6 +59,8 @@ type source struct {
 	// read sums the sizes of the writes that it has received.
 	read   uint64
 	budget readBudget
+	// delay is MASTER_DELAY, and delayedUntil when the SQL thread looks again.
+	delay, delayedUntil time.Duration
 }
 
 // reconnect is MASTER_CONNECT_RETRY, unless a test sets another one.
@@ -317,7 +319,7 @@ func (l *source) acknowledge(place int) {
 // apply applies the next transaction of the relay log.
 func (l *source) apply() {
 	s := l.s
-	if l.sql && !l.applying && len(l.relay) > 0 && s.running() && !s.jams() && s.blocker == nil {
+	if l.sql && !l.applying && len(l.relay) > 0 && s.running() && !s.jams() && s.blocker == nil && !l.waitsOutDelay() {
 		l.work()
 	}
 }
@@ -350,7 +352,7 @@ func (l *source) work() {
 // commit commits the first transaction of the relay log, and reports whether it could.
 func (l *source) commit() bool {
 	s := l.s
-	if !s.running() || !l.sql || len(l.relay) == 0 || s.jams() || s.blocker != nil {
+	if !s.running() || !l.sql || len(l.relay) == 0 || s.jams() || s.blocker != nil || l.waitsOutDelay() {
 		return false
 	}
 	if s.duplicateKey {
@@ -436,7 +438,7 @@ func (l *source) dropRelay() {
 func (l *source) status() topology.Replication {
 	r := topology.Replication{Name: l.name, Host: l.host, Port: 3306, SourceServerID: l.sourceID, IO: "No", SQL: "No",
 		Received: position(l.received), UsesGTID: true, IOErrno: l.errno, IOError: l.errtext, Heartbeats: l.beats,
-		Queueing: l.budget.queueing}
+		Queueing: l.budget.queueing, Delay: uint64(l.delay / time.Second), Delaying: l.remainingDelay() > 0}
 	if l.s.filtered() {
 		r.Filtered, r.Filters = true, []string{filterRule}
 	}
@@ -463,6 +465,9 @@ func (l *source) status() topology.Replication {
 	if l.connected && l.sql {
 		r.SecondsBehind = topology.Yes
 		r.Seconds = uint64(len(l.relay)) / 10
+		if l.delay > 0 && len(l.relay) > 0 {
+			r.Seconds = uint64((l.s.c.w.now - l.s.arrived[l.relay[0]].at) / time.Second)
+		}
 	}
 	return r
 }

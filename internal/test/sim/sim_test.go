@@ -36,6 +36,7 @@ var (
 	forFlag    = flag.Duration("for", 0, "run seeds for so long instead of a number of them")
 
 	installedFlag = flag.Bool("installed", false, "skip the seeds that draw no installed cluster")
+	layoutFlag    = flag.String("layout", "", "draw only installed pairs: pair, witness or delayed")
 )
 
 func TestMain(m *testing.M) {
@@ -52,7 +53,7 @@ func TestMain(m *testing.M) {
 func TestInvariants(t *testing.T) {
 	t.Parallel()
 	if *seedFlag != 0 {
-		replay(t, Expand(*seedFlag))
+		replay(t, expandAs(*seedFlag, *layoutFlag))
 		return
 	}
 	if *scriptFlag != "" {
@@ -60,16 +61,39 @@ func TestInvariants(t *testing.T) {
 		return
 	}
 	suite.Extended(t)
-	sweep(t, *seedsFlag)
+	sweep(t, *seedsFlag, *layoutFlag)
 }
 
 // TestFirstSeeds is the part of TestInvariants that the core suite runs.
 func TestFirstSeeds(t *testing.T) {
 	t.Parallel()
-	sweep(t, defaultSeeds/16)
+	sweep(t, defaultSeeds/16, "")
 }
 
-func sweep(t *testing.T, seeds int) {
+func TestFirstSeedsOfPairs(t *testing.T) {
+	t.Parallel()
+	for _, layout := range pairLayouts {
+		t.Run(layout, func(t *testing.T) { sweep(t, 8, layout) })
+	}
+}
+
+func TestInvariantsOfPairs(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	for _, layout := range pairLayouts {
+		t.Run(layout, func(t *testing.T) { sweep(t, 100, layout) })
+	}
+}
+
+// expandAs makes the script of a seed for one of pairLayouts, or for "" the ordinary one.
+func expandAs(seed uint64, layout string) Script {
+	if layout == "" {
+		return Expand(seed)
+	}
+	return expandPair(seed, layout)
+}
+
+func sweep(t *testing.T, seeds int, layout string) {
 	var (
 		mu        sync.Mutex
 		sum       = newStats()
@@ -92,7 +116,7 @@ func sweep(t *testing.T, seeds int) {
 					return
 				}
 				swept.Add(1)
-				s := Expand(*firstFlag + n)
+				s := expandAs(*firstFlag+n, layout)
 				if *installedFlag && !s.Options.isInstalled() {
 					continue
 				}
@@ -138,7 +162,7 @@ func sweep(t *testing.T, seeds int) {
 		fmt.Fprintf(&b, "%8d  a server was not healed because %s\n", sum.Unhealed[reason], reason)
 	}
 	for _, kind := range []string{"failover", "switchover", "rejoin", "rebuild", "automatic rebuild", "restart", "relocate", "reset-replication"} {
-		if runs.Load() >= defaultSeeds && !*installedFlag && sum.Operations[kind+" done"] == 0 {
+		if runs.Load() >= defaultSeeds && !*installedFlag && layout == "" && sum.Operations[kind+" done"] == 0 {
 			broken = append(broken, "no run has completed a "+kind)
 		}
 	}
@@ -268,7 +292,7 @@ func TestEveryFaultIsDrawn(t *testing.T) {
 	t.Parallel()
 	drawn := map[string]bool{}
 	for seed := range uint64(200) {
-		for _, f := range Expand(seed).Faults {
+		for _, f := range append(Expand(seed).Faults, expandPair(seed, "pair").Faults...) {
 			drawn[f.Kind] = true
 		}
 	}
