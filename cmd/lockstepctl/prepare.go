@@ -60,7 +60,8 @@ func prepareCommand(a *app) *cobra.Command {
 	}
 	flags.StringVar(&f.dropIns, "drop-ins", "", "also write each drop-in to `DIR`/lockstep-SERVER.cnf")
 	flags.StringSliceVar(&f.AccountHosts, "account-host", []string{"%"}, "host patterns of new accounts; must cover all monitors and servers")
-	flags.BoolVar(&f.Async, "async", false, "leave semi-sync as it is")
+	flags.BoolVar(&f.Async, "async", false,
+		"leave semi-sync as it is, but make a pair asynchronous; its servers remember that until --async=false")
 	flags.BoolVar(&f.KeepFlushing, "keep-flushing", false,
 		"leave sync_binlog and innodb_flush_log_at_trx_commit as they are; a power failure may then lose commits")
 	flags.DurationVar(&f.GTIDTrial, "gtid-trial", time.Minute, "MySQL: how long to watch for statements that GTIDs forbid; 0 to skip")
@@ -73,6 +74,7 @@ func prepareCommand(a *app) *cobra.Command {
 			return usagef("--dry-run changes nothing; leave it out, or leave out --apply and --drop-ins")
 		}
 		f.Timeout, f.AddHosts = a.timeout, flags.Changed("account-host")
+		f.EndAsync = flags.Changed("async") && !f.Async
 		if err := f.validate(); err != nil {
 			return err
 		}

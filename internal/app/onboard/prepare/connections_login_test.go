@@ -70,7 +70,9 @@ func TestLogins(t *testing.T) {
 			"untried"},
 		"it acknowledges by then": {func(c *scene) { c.acknowledgedByS2() },
 			"s2> [^\n]*" + changed + ".*s3> -- wait until 2 semi.*s3> -- wait until it has applied.*" + changed, "untried"},
-		"only acknowledger": {func(c *scene) { c.acknowledgedByS2().s = c.s[:2] }, "s2 keeps replicating.*commits would wait", changed},
+		"only acknowledger": {func(c *scene) { c.acknowledgedByS2().s[2].Maintenance = true },
+			"s2 keeps replicating.*commits would wait", changed},
+		"a pair": {func(c *scene) { c.needsTLS().pair() }, "s2> -- wait until it has applied.*" + changed, "untried|until 2 semi"},
 		"MySQL tries first": {func(c *scene) { c.mySQL("8.4.0").s[0].Readers = nil; c.accountHosts("10.%") },
 			"s2> -- try.*IO_THREAD USER='repl'.*s2> [^\n]*SOURCE_USER='repl'", "untried"},
 

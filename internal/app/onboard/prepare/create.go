@@ -68,6 +68,8 @@ func (c creation) plan() (Plan, error) {
 			p.trials = c.trials(p)
 		}
 		p.announceCreation(c.primary, c.restartsPrimary(p), c.serving)
+	} else if p.partner != nil {
+		p.announceSemiSync()
 	}
 	return p.Plan, nil
 }

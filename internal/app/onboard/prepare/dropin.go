@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -127,7 +128,10 @@ func (p *planner) restart(s *Facts) {
 		return
 	}
 	p.Restarts = append(p.Restarts, r)
-	if s != p.primary && p.indispensable(s) {
+	switch {
+	case s == p.partner && len(p.acknowledgers) > 0 && p.cfg.Operations.NoAcknowledger != operation.NoAcknowledgerWait:
+		p.note("Commits wait while %s restarts, unless lockstepctl rolling restarts it or it is in maintenance.", s.Name)
+	case s != p.primary && p.indispensable(s) && !p.endsSemiSync:
 		p.note("Commits wait while %s restarts, because no other replica acknowledges them.", s.Name)
 	}
 }

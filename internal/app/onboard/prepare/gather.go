@@ -141,7 +141,8 @@ func (s *session) gather(ctx context.Context) error {
 	if f.Monitored, err = s.monitored(ctx); err != nil {
 		return err
 	}
-	err = errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx), s.readOrigins(ctx), s.readLockInfo(ctx))
+	err = errors.Join(s.readFilters(ctx), s.readIdleEvents(ctx), s.readRegistered(ctx), s.readOrigins(ctx), s.readLockInfo(ctx),
+		s.readMonitors(ctx))
 	if err != nil {
 		return err
 	}

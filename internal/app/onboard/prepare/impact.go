@@ -152,14 +152,28 @@ func (p *planner) announceCommits() {
 	if now, then := p.flushes(); then > now && !p.options.KeepFlushing {
 		p.announce("A commit waits for %d disk flushes instead of %d.", then, now)
 	}
-	if len(p.acknowledgers) > 0 && s.SemiSync.Weakness() != "" {
-		p.announce("A commit waits until a replica has received it. While no replica is reachable, commits hang.")
-	}
+	p.announceSemiSync()
 	switch {
 	case !p.primaryLacksDropIn():
 	case p.cfg.Operations.EnforceWritable:
 		p.announce("After any later restart, %s is read-only until lockstepd makes it writable, so keep lockstepd running.", s.Name)
 	default:
 		p.announce("After any later restart, %s is read-only until you make it writable, because enforce_writable is off.", s.Name)
+	}
+}
+
+func (p *planner) announceSemiSync() {
+	if p.pauses {
+		p.announce("Commits wait while %s reconnects, because no other replica acknowledges them.", p.partner.Name)
+	}
+	switch {
+	case p.endsSemiSync:
+		p.announce("Commits no longer wait for the replica. A failover can lose the last of them, and in a split network both servers " +
+			"may confirm writes.")
+	case len(p.acknowledgers) == 0 || p.primary.SemiSync.Weakness() == "":
+	case p.partner == nil:
+		p.announce("A commit waits until a replica has received it. While no replica is reachable, commits hang.")
+	case p.alone() == "":
+		p.announcePair()
 	}
 }

@@ -83,7 +83,9 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 	}
 	p.installClone()
 	partial := acks.Partial(&primary.Server, &s.Server.Server)
-	if p.primary.waitsForReplicas() && !partial && (s.Promotion != topology.MustNot || cfg.Operations.CrossSiteSemiSync) {
+	// A pair that gains a complete server no longer goes on alone, so that server must acknowledge.
+	pair := acks.Partner(others, slices.IndexFunc(others, func(o topology.Server) bool { return o.Name == primary.Name })) >= 0
+	if p.primary.waitsForReplicas() && !partial && (s.Promotion != topology.MustNot || cfg.Operations.CrossSiteSemiSync || pair) {
 		p.acknowledgers = []*Facts{s, p.primary}
 		p.installPlugins()
 	}

@@ -20,8 +20,8 @@ type Options struct {
 	AccountHosts []string
 	// AddHosts is set if the operator has chosen AccountHosts. An account that does not admit all its users then gets them too.
 	AddHosts bool
-	// Async leaves semi-synchronous replication as it is.
-	Async bool
+	// Async leaves semi-synchronous replication as it is, but makes a pair asynchronous until a run with EndAsync.
+	Async, EndAsync bool
 	// KeepFlushing leaves sync_binlog and innodb_flush_log_at_trx_commit as they are.
 	KeepFlushing bool
 	// GTIDTrial is how long MySQL's workload is watched for statements that GTIDs forbid.
@@ -97,6 +97,12 @@ type planner struct {
 	members []*Facts
 	// acknowledgers are the servers that get the replica side of semi-sync; none if it is left alone.
 	acknowledgers []*Facts
+	// partner is the only complete replica of a pair; nil in other layouts. It may be in maintenance.
+	partner *Facts
+	// staysAsync is set if --async is stored after this plan, and endsSemiSync if the plan turns semi-sync off for that.
+	staysAsync, endsSemiSync bool
+	// pauses is set if a step reconnects the partner while commits wait for it.
+	pauses bool
 	// sealed are the replicas that the steps so far make read-only.
 	sealed []*Facts
 	// unfinished is set if gtid_mode cannot be turned on yet. All other changes wait for that.
@@ -189,6 +195,8 @@ func (p *planner) plan() error {
 		}
 	}
 	p.explainAccess()
+	p.findPartner()
+	p.chooseAsync()
 	if p.unfinished {
 		return nil
 	}
@@ -215,6 +223,7 @@ func (p *planner) plan() error {
 	p.explainLocalJobs()
 	p.offerLockInfo()
 	p.recordStartups()
+	p.endSemiSync()
 	p.connections()
 	p.logins()
 	p.primaryWrites()

@@ -18,19 +18,28 @@ const (
 
 var neverMS = strconv.FormatInt(never.Milliseconds(), 10)
 
-// chooseAcknowledgers sets semi-sync up only if the primary can still commit after any one server has failed.
+// chooseAcknowledgers sets semi-sync up for a pair, or if the primary can still commit after any one server has failed.
 func (p *planner) chooseAcknowledgers() {
 	if p.StandbyOf != "" { // the source's cluster must not count on an acknowledgement from here
 		p.note("The cluster is a standby of %s, so it stays read-only and semi-sync is left as it is. "+
 			"Run prepare again after its promotion; see docs/setup/standby.md.", p.StandbyOf)
 		return
 	}
-	if p.options.Async || p.cfg.Operations.LeaveSemiSync {
+	if p.staysAsync {
+		p.note("The cluster stays asynchronous, because the servers remember --async. A failover can lose the last commits. " +
+			"To turn lossless semi-sync on, run prepare with --async=false.")
+		return
+	}
+	if p.options.Async && (p.partner == nil || p.alone() == "") || p.cfg.Operations.LeaveSemiSync {
 		p.note("Semi-sync is left as it is (--async or move_semi_sync = false). Without it a failover can lose the last commits.")
-		if p.options.Async && p.cfg.Operations.SilentPrimaryDelay > 0 && !p.primary.waitsForReplicas() {
+		if p.options.Async && p.partner == nil && p.cfg.Operations.SilentPrimaryDelay > 0 && !p.primary.waitsForReplicas() {
 			p.note("silent_primary_delay has no effect without semi-sync. To stay asynchronous, remove it from the configuration: " +
 				"in a cluster that has grown from two servers, the monitors report it as a fault.")
 		}
+		return
+	}
+	if p.partner != nil {
+		p.choosePair()
 		return
 	}
 	complete := slices.DeleteFunc(slices.Clone(p.replicas()), p.isPartial)
@@ -104,6 +113,10 @@ func (p *planner) primaryWrites() {
 			p.manual("%s replicates from %s. If that is the primary, add it to the configuration. "+
 				"If not, turn semi-sync on yourself: docs/special/prepare.md.", s.Name, s.Replication[0].Address())
 		}
+	case weak && p.partner != nil && p.alone() != "":
+		p.note("%s confirms commits alone for now. lockstepd turns semi-sync on again once the other server is in service and has caught up.",
+			p.alone())
+	case weak && p.partner != nil && p.partner.Maintenance: // no trial commit could be acknowledged
 	case weak:
 		p.enableSemiSync()
 		p.recordSemiSync(lossless(s))

@@ -26,6 +26,9 @@ func (p *planner) dynamic(s *Facts) []setting {
 	if slices.Contains(p.acknowledgers, s) && !p.cfg.Operations.CrossSiteSemiSync {
 		list = append(list, setting{s.semiSync("slave_enabled"), "ON"})
 	}
+	if p.onlyVotes(s) && !p.cfg.Operations.CrossSiteSemiSync {
+		list = append(list, setting{s.semiSync("slave_enabled"), "OFF"})
+	}
 	return slices.Concat(list, binlogLimits(s), p.flushing(s), p.parallel(s), p.scheduler(s))
 }
 
