@@ -41,6 +41,8 @@
       meaning: Cleanup after an interrupted operation is pending, or done
     - names: [read_only_enforced, read_only_failed, semi_sync_enforced, acknowledger_changed, semi_sync_restored, max_connections_set, sync_binlog_restored]
       meaning: A setting was repaired, or could not be
+    - names: [semi_sync_suspended, semi_sync_kept]
+      meaning: The primary of a [pair](../setup/layouts.md#two-servers) goes on alone, or cannot
     - names: [commit_delay_set, commit_delay_removed, commit_delay_failed]
       meaning: The commit delay of [`max_catch_up`](../operate/throttling.md) began, ended, or could not be changed
     - names: [speed_limit_removed, speed_limit_failed]

@@ -18,6 +18,8 @@ type Supply struct {
 	Off, Maintained, Stopped, Down []string
 	// Stranded have no GTIDs, and have stopped receiving from another source, as after a forced failover.
 	Stranded []string
+	// Unheard is the other server of a pair if it does not answer, and no vote keeps another monitor from having promoted it.
+	Unheard string
 }
 
 // Supply finds the servers that could acknowledge for a primary, and do not.
@@ -72,7 +74,7 @@ func (u Supply) Risk() string {
 }
 
 // Remedy ends the wait of the primary's commits, the quickest way first. It is "" if only a repair can. It never offers
-// to turn semi-sync off, which would confirm commits that no replica has and leave the cause.
+// to turn semi-sync off by hand, which would confirm commits that no replica has and leave the cause.
 func (u Supply) Remedy(servers []topology.Server, primary int) string {
 	for i := range servers {
 		if s := &servers[i]; slices.Contains(u.Off, s.Name) {
@@ -81,6 +83,10 @@ func (u Supply) Remedy(servers []topology.Server, primary int) string {
 	}
 	var ways []string
 	name := servers[primary].Name
+	if u.Unheard != "" {
+		return "find out whether " + u.Unheard + " runs. If it does, repair the network; if not, start it. " +
+			"Only if you are sure that it is down, let " + name + " go on alone: lockstepctl recover " + human.ShellWord(name)
+	}
 	if len(u.Stranded) > 0 {
 		return evidence.MatchingRemedy(name, u.Stranded...)
 	}

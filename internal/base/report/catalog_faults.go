@@ -134,8 +134,11 @@ var Faults = []Group{
 		{Code: "semi_sync_lost", Verdict: LosesCommits,
 			Doc: "The primary has restarted, or another tool has promoted it, with semi-sync off. Run the fault's statements. With " +
 				"`auto_rejoin`, `enforce_read_only` or `enforce_writable`, the monitor does that itself"},
-		{Code: "semi_sync_suspended", Verdict: LosesCommits,
-			Doc: "A failover or `recover` [turned semi-sync off](../special/successor.md#acknowledgements). Bring a replica back"},
+		{Code: "semi_sync_suspended", Verdict: LosesCommits, Traits: Forcible | ForceLoses,
+			Offers: []Offer{acceptLoss},
+			Doc: "The primary confirms commits that no replica has: one server of a [pair](../setup/layouts.md#two-servers) goes on alone, " +
+				"or a failover or `recover` has [turned semi-sync off](../special/successor.md#acknowledgements). Bring a replica back. " +
+				"Until that replica has caught up, a failover between the servers of a pair is refused"},
 		{Code: "semi_sync_off", Verdict: LosesCommits,
 			Doc: "Semi-sync is set up, but is off on the primary: turn it on, or set `move_semi_sync = false`. Or a pair has grown " +
 				"enough for semi-sync, and `silent_primary_delay` needs it: run `prepare` again, or remove that key"},

@@ -31,6 +31,8 @@ type Input struct {
 	FailedOver []string
 	// Predecessor is the primary that this operation has replaced; "" until its promotion is recorded.
 	Predecessor string
+	// Alone names the server that may confirm commits without an acknowledgement.
+	Alone evidence.Alone
 	// StoppedByHand is the primary if an operator has set it read-only, and the policy respects that.
 	StoppedByHand string
 	// Unread is true if the table has not been read since the majority was gained.

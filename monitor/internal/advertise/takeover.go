@@ -11,7 +11,10 @@ import (
 // The review ends once this monitor has both advertised a primary and read the state table under its majority.
 func (m *memory) reviewMemory(s Input) {
 	m.led = m.led && s.Election.Since <= m.advertisedAt
-	if (!m.led || m.provisional) && (m.replacedOnRecord(s) || m.mayFollowStaleLock(s) || newlyContested(s, m.advertised)) {
+	mayBeReplaced := func() bool {
+		return m.replacedOnRecord(s) || m.mayFollowStaleLock(s) || newlyContested(s, m.advertised) || rivalOf(s, m.current) != nil
+	}
+	if (!m.led || m.provisional) && mayBeReplaced() {
 		m.superseded = true
 		m.led = false
 		m.advertised = ""

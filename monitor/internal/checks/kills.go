@@ -2,6 +2,7 @@ package checks
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
@@ -117,7 +118,8 @@ func (c *Checks) Doubts() map[string]evidence.Doubt {
 
 func (k *kills) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	for _, name := range e.Servers {
-		if !k.reported[name] {
+		suspended := func(f snapshot.Fault) bool { return f.Code == evidence.CodeSuspended && f.Server == name }
+		if !k.reported[name] || slices.ContainsFunc(r.Faults, suspended) { // turning semi-sync off confirms the waiting commits
 			continue
 		}
 		tracked, cause := k.servers[name], "as while semi-sync was off or after a KILL"

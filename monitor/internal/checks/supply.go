@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -28,8 +30,12 @@ func (u *supply) report(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 		return
 	}
 	r.Supply = e.Policy.Acknowledgers(s.Servers).Supply(s.Servers, s.Graph, primary)
+	r.Supply.Unheard = unheardPartner(s, primary)
 	for i, f := range r.Faults {
 		if f.Code == topology.CodeCommitsWait {
+			if r.Supply.Unheard != "" {
+				f.Text += "; " + r.Supply.Unheard + " does not answer, and may be the primary now"
+			}
 			r.Faults[i] = snapshot.Fault{Code: topology.CodeCommitsWait, Server: f.Server, Text: f.Text,
 				Remedy: cmp.Or(r.Supply.Remedy(s.Servers, primary), f.Remedy)}
 		}
@@ -48,4 +54,16 @@ func (u *supply) report(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 			r.fault("not_acknowledging", sv.Name, sv.Name+" replicates without semi-sync, so "+r.Supply.Risk(), sv.AcknowledgeRemedy(true))
 		}
 	}
+}
+
+// unheardPartner is acks.Supply.Unheard.
+func unheardPartner(s *snapshot.Snapshot, primary int) string {
+	partner := acks.Partner(s.Servers, primary)
+	if partner < 0 || !s.Servers[primary].SemiSync.Blocks() || s.Election.Tally.Mode == election.MajorityOfAll {
+		return ""
+	}
+	if sv := &s.Servers[partner]; sv.Evidence.Down() && !sv.Evidence.Reachable() {
+		return sv.Name
+	}
+	return ""
 }

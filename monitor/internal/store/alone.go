@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
@@ -31,11 +33,21 @@ func (r AloneRow) Applies(s *snapshot.Snapshot) bool {
 	return r.st.Persistent() && (r.st.state.Alone.InUse() || acks.Partner(s.Servers, s.Index(s.Primary.Current)) >= 0)
 }
 
-// outdated reports whether the primary's semi-sync contradicts the row as it was last read.
-func (r AloneRow) outdated(s *snapshot.Snapshot) bool {
+// outdated reports whether the last read, which is age old, may have missed a change of the row.
+func (r AloneRow) outdated(s *snapshot.Snapshot, age time.Duration) bool {
 	p, _ := s.Current()
+	if p == nil || !r.Applies(s) {
+		return false
+	}
 	state := &r.st.state
-	return p != nil && p.Writable() && state.SemiSync.Settings.PrimaryOn && r.Applies(s) && state.Alone.Names(p.Name) == p.SemiSync.PrimaryOn
+	if s.Election.Role != election.Secondary { // a server that returns may have gone on alone behind a partition
+		return slices.ContainsFunc(s.Servers, func(sv topology.Server) bool {
+			away := slices.Contains(r.st.unasked, sv.Name) || s.Previous != nil && !s.Previous[s.Index(sv.Name)].Up()
+			return away && sv.Up() && sv.SameAs == ""
+		})
+	}
+	contradicts := state.SemiSync.Settings.PrimaryOn && state.Alone.Names(p.Name) == p.SemiSync.PrimaryOn
+	return p.Writable() && contradicts && age >= s.Timing.Interval/2
 }
 
 // take notes the answers to a query that includes the row.

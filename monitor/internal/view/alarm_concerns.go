@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -133,6 +134,8 @@ func (v AlarmView) concernOf(d Diagnosis) report.Concern {
 	c := report.Concern{Key: concernKey(d.Code, d.Server), Grace: report.FaultGrace, Recurs: true}
 	switch s := v.server(d.Server); {
 	case report.Is(d.Code, report.NeverPlanned):
+	case d.Code == evidence.CodeSuspended && v.worksOnReplica():
+		c.Grace = report.WorkGrace
 	case s == nil:
 		if d.Code == readiness.CodePaused {
 			c.Grace = report.WorkGrace
@@ -178,6 +181,12 @@ func (v AlarmView) graceOf(s *ServerView) time.Duration {
 	return report.FaultGrace
 }
 
+// worksOnReplica reports whether planned work explains why the primary confirms commits alone.
+func (v AlarmView) worksOnReplica() bool {
+	partner := v.server(v.Operations.Partner)
+	return partner != nil && v.graceOf(partner) > report.FaultGrace
+}
+
 func (s *ServerView) isBeingAdded() bool { return s.facts.Barred.Code == string(members.Joining) }
 
 // readinessConcern has the longer grace if planned work explains every blocker.
@@ -199,6 +208,9 @@ func (v AlarmView) isUnplanned(b readiness.Blocker) bool {
 	if v.Operations.Paused != "" || report.Is(b.Code, report.Routine) || b.Code == readiness.CodeNotChecked {
 		return false
 	}
+	if b.Code == evidence.CodeSuspended {
+		return !v.worksOnReplica()
+	}
 	return !slices.ContainsFunc(v.Servers, func(s ServerView) bool {
 		return v.graceOf(&s) > report.FaultGrace && (b.Server == s.Name || v.diagnoser().leadsTo(&s, b))
 	})
@@ -210,7 +222,7 @@ func (v AlarmView) outageGrace() time.Duration {
 	gated := o.Paused != "" || o.Blocked != "" || v.Holder == HolderCannotFailOver
 	switch {
 	case v.mayBeCutOff():
-	case v.Drain != nil, o.Failed && o.Running == nil && gated:
+	case v.Drain != nil, o.Failed && o.Running == nil && gated, v.primaryStalls() && v.facts.Supply.Unheard != "":
 		return time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
 	case v.primaryStalls() && o.Running == nil:
 		if slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.Restarting }) {

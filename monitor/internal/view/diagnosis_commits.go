@@ -14,6 +14,11 @@ func (v diagnoser) whyCommitsWait(d *Diagnosis) []FaultView {
 		return nil
 	}
 	waits := "Each commit on " + d.Server + " waits for a replica to acknowledge it"
+	if s := v.server(v.facts.Supply.Unheard); s != nil {
+		d.Happened = s.silence() + ", and may be the primary now."
+		d.Means = waits + ". Two servers cannot tell a failure from a broken network, so " + d.Server + " does not go on alone."
+		return nil
+	}
 	idle := v.Operations.Running == nil // an operation is still connecting the replicas that it has chosen
 	if idle && len(v.facts.Supply.Off) > 0 {
 		d.Happened, d.Means = v.facts.Supply.Off[0]+" replicates without semi-sync, and no other replica acknowledges.", waits+"."

@@ -32,6 +32,10 @@ type OperationsView struct {
 	Next     string            `json:"next"`
 	Why      string            `json:"why"`
 	Rejected map[string]string `json:"rejected"`
+	// Partner is the only server that can acknowledge the primary's commits in a pair; "" in any other cluster.
+	// NotAlone says why the monitor would not let the primary go on without that server; "" if it would.
+	Partner  string `json:"partner,omitempty"`
+	NotAlone string `json:"not_alone,omitempty"`
 }
 
 func (o OperationsView) awaitsAcknowledger() bool { return o.Running != nil && o.Running.commitsWait }

@@ -24,7 +24,7 @@ func (w *Watcher) advertise(
 	if w.Store.Persistent() { // otherwise other monitors may have moved it since
 		in.Recorded, in.RecordedAt = w.Store.State().Primary, w.Store.State().PrimaryAt
 		in.Replaced, in.Successor = w.Store.State().Replaced, w.Store.State().Intent.To
-		in.FailedOver = w.Store.State().FailedOver()
+		in.FailedOver, in.Alone = w.Store.State().FailedOver(), w.Store.State().Alone
 		in.Unread, in.Handoff = w.Store.Unknown(elected), advertise.Handoff(w.Store.State().Handoff)
 		intent := &w.Store.State().Intent
 		in.ReplacesFailed = intent.Kind == string(operation.Failover) && intent.From == in.Recorded

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -22,6 +23,9 @@ func (b *Builder) operationsView(s *snapshot.Snapshot) view.OperationsView {
 		Rejected:   map[string]string{},
 		Rebuilding: rebuildViews(b.Store.Rebuilds.OfMembers(), b.Runner, b.Env.Clock.Wall()),
 		Blocked:    failover.Gate{Cooldown: b.Failover.Gate(s, s.Now).Cooldown}.Reason(), Failed: b.Failover.Verdict().Failed}
+	if partner := acks.Partner(s.Servers, s.Index(s.Primary.Current)); partner >= 0 {
+		v.Partner, v.NotAlone = s.Servers[partner].Name, b.Planner.WhyNotAlone(s)
+	}
 	if state := b.Store.State(); state.Paused {
 		v.Pause = b.TermsView(state.PauseTerms)
 		v.Paused = failover.Gate{Paused: true, PauseTerms: v.Pause.Suffix()}.Reason()
