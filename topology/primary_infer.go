@@ -37,7 +37,7 @@ func (c chooser) infer() Choice {
 func (c chooser) unreachablePrimary() int {
 	found := -1
 	answering, _ := c.answering()
-	replicas := matching(answering, func(i int) bool { return !c.servers[i].Detached })
+	replicas := matching(answering, func(i int) bool { return !c.servers[i].Detached && !c.servers[i].Witness })
 	for _, i := range replicas {
 		top := c.topSource(i)
 		if c.servers[top].Up() || c.servers[i].ReadOnly != Yes || (found >= 0 && top != found) {

@@ -82,7 +82,7 @@ func (x *rebuildPlanner) chooseDonor(named string) (int, string) {
 			able = append(able, j)
 			continue
 		}
-		lagging = lagging || lag
+		lagging = lagging || lag && !c.leavesOut(j) // the delayed replica of a pair never catches up
 		against = append(against, s.Name+": "+why)
 	}
 	if len(able) > 0 {
