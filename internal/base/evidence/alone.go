@@ -80,10 +80,16 @@ func (f Scene) Unrivalled(i int, a Alone) (v Verdict) {
 	return v
 }
 
+// ShowsAlone reports whether a server's data and its copy of the row can be consulted. That includes a primary that has
+// restarted and is replaced for that reason.
+func ShowsAlone(s *topology.Server) bool {
+	return s.SameAs == "" && (s.Up() || s.Evidence == topology.Outdated || s.Evidence == topology.CrashLoop)
+}
+
 // yields reports whether server j can confirm nothing, and has written nothing that server i lacks.
 func (f Scene) yields(j, i int) bool {
 	s := &f.Servers[j]
-	return s.Up() && s.ReadOnly == topology.Yes && ownSurplus(f.Servers[i:i+1], s).IsEmpty()
+	return ShowsAlone(s) && s.ReadOnly == topology.Yes && ownSurplus(f.Servers[i:i+1], s).IsEmpty()
 }
 
 func (f Scene) rival(name string, i int) Reason {

@@ -10,6 +10,7 @@
 //   - [Facts.MayLead] decides whether a server may be promoted in a failover.
 //   - [Facts.MayHandOver] decides whether the primary may be replaced in a switchover.
 //   - [Facts.MayResume] decides whether a restarted primary may become writable again.
+//   - [Scene.Unrivalled] decides whether the row "alone" lets a server lead. MayLead and MayResume include it.
 //   - [MayServe] decides whether the data of a server is fit for reads, for a vote or for a copy.
 //   - [Scene.Omitted] decides whether a filter keeps the readers away from a replica.
 //   - [MayDiscard] decides whether healing may discard the transactions that only one server has.
@@ -55,6 +56,24 @@
 // A quiet neighbor stays out of the set while it is down, and a failover then gives up the transactions that only this neighbor
 // has. The neighbor enters the set when one of the conditions ends, when the primary changes or stops waiting for acknowledgements,
 // and before a monitor lets it stand in for another acknowledger.
+//
+// # Going on alone
+//
+// One server of a pair may confirm commits without the other, while the row "alone" names it. See [Alone]. Each server has a copy
+// of that row, which changes only by a compare-and-swap under the server's lock, and counts only once it has been read back:
+//
+//  1. A server may confirm alone only while its own copy names it. That copy is written last, after enough others that every
+//     monitor which could promote the partner has to read one of them. That is the partner's copy, or a majority of the votes
+//     under majority_of_all. See [AloneQuorum].
+//  2. A copy that names one server keeps the other from being promoted, reopened or left alone, unless the named server answers, is
+//     read-only and has written nothing that the other lacks. The copies are read afresh before each of those steps.
+//  3. A failover names its successor before the promotion. Without a third vote, only the successor's copy can be written. That is
+//     enough: the former primary can go on alone only by changing that copy, and its commits wait once its replica has left.
+//  4. A server gets the row before it replicates again, so that it is not promoted before it has caught up.
+//  5. The row ends once semi-sync is on again and the partner has received all that was logged until then. See [Reunion].
+//     The named server's own copy is cleared first, so a monitor that dies in between leaves only copies that forbid.
+//
+// A forced failover and lockstepctl recover override the row, with a version that outranks the copies which they cannot reach.
 //
 // # Changes made by hand
 //

@@ -17,10 +17,23 @@ func rivalOf(s Input, name string) *topology.Server {
 	return nil
 }
 
+// permitted returns the member that may confirm commits alone, or nil.
+func permitted(s Input) *topology.Server {
+	for i := range s.Servers {
+		if s.Alone.Permits(s.Servers[i].Name) {
+			return &s.Servers[i]
+		}
+	}
+	return nil
+}
+
 // preferAlone chooses the server that the row "alone" names. Under majority_of_running, a monitor can have led a replaced
 // primary through a whole partition, so this rule also overrules what the monitor remembers.
 func (m *memory) preferAlone(s Input, c topology.Choice) topology.Choice {
 	rival := rivalOf(s, c.Name)
+	if c.Name == "" { // as when both have restarted, and only the commits that were never confirmed set the former primary apart
+		rival = permitted(s)
+	}
 	switch {
 	case rival == nil, s.Moving:
 		return c

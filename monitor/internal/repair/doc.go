@@ -11,6 +11,7 @@
 //     primary's unused channel.
 //   - Some changes restore only what a record or a marker value shows to be the work of Lockstep or of a restart. They concern
 //     semi-sync on the primary, max_connections, sync_binlog, timeouts, throttling, and the leftovers of operations.
+//   - The primary of a pair goes on alone whoever has stopped its replica, except during a pause. Package act does that.
 //   - Healing concerns only a server that has been deposed.
 //   - A replica is repointed if its source fails or refuses it, and the primary's side of semi-sync is turned off on a replica.
 //     Without these changes the replica would apply nothing more, whoever has set it up.

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/planning"
+	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -90,7 +91,7 @@ func (r AloneRow) Read(ctx context.Context, x *executor.Executor) (read []string
 	s := x.Snapshot
 	var calls []planning.Call
 	for i := range s.Servers {
-		if sv := &s.Servers[i]; sv.Up() && sv.SameAs == "" {
+		if sv := &s.Servers[i]; evidence.ShowsAlone(sv) {
 			calls = append(calls, planning.Call{Server: sv.Name, SQL: r.st.table().SelectAlone(), Reads: true,
 				Limit: s.Timing.Timeout, Patience: s.Timing.Timeout / 2})
 		}
@@ -169,10 +170,12 @@ func (r AloneRow) notStored(name string, stored []string) error {
 	return fmt.Errorf("the permission for %s to confirm commits alone cannot be stored on %s", name, strings.Join(missing, " or "))
 }
 
-// writable returns those of some servers whose table this monitor may write.
+// writable returns those of some servers whose copy this monitor may write. During a rebuild the write would be lost or in the way.
 func (r AloneRow) writable(s *snapshot.Snapshot, servers []string) []string {
 	return slices.DeleteFunc(slices.Clone(servers), func(name string) bool {
-		return !r.st.canWrite(s, s.Index(name)) || r.st.restores.loading(name)
+		i := s.Index(name)
+		locked := s.Lockless() || s.Rows[i].ServerLock.State == locks.Self
+		return !locked || !evidence.ShowsAlone(&s.Servers[i]) || s.Servers[i].Rebuilding != "" || r.st.restores.loading(name)
 	})
 }
 

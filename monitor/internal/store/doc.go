@@ -2,7 +2,7 @@
 //
 // The state is a table on every server. The primary monitor writes it wherever it holds the server lock, outside the binary log, so
 // it needs no primary, waits for no acknowledgement and does not depend on the topology. Every monitor reads all copies, and the
-// newest version of each row counts. Without a table the state lives in memory only.
+// newest version of each row counts, except for [AloneRow]. Without a table the state lives in memory only.
 //
 // [Store] reads, merges and writes the table, and leaves the meaning of each row to that row's type. [Rows] lists the rows. Other
 // versions of Lockstep read them, so the name and the JSON of a released row must not change. A monitor ignores a row that it does
