@@ -61,6 +61,18 @@ func (k *checker) giveUp(s *server) {
 	}
 }
 
+// holdsAll reports whether the row "alone" leaves no doubt which server of a pair has the data to keep.
+func (k *checker) holdsAll(s *server) bool {
+	other := k.c.partner(s)
+	if !k.c.opt.installedPair() || s.named() != s.name || other.named() == other.name || other.strayed || other.opened {
+		return false
+	}
+	// A shutdown can confirm commits, and no monitor can tell whether it has.
+	return !slices.ContainsFunc(k.writes, func(w *write) bool {
+		return !s.keeps(w) && (w.acked || w.on == other && other.keeps(w) && slices.Contains(other.cleanRuns, w.boots))
+	})
+}
+
 // losslessAgain checks L1 for a cluster whose complete servers all follow the primary: none is left to confirm alone.
 func (k *checker) losslessAgain(primary *server) {
 	c := k.c

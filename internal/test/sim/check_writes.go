@@ -194,7 +194,7 @@ func (k *checker) acked(w *write, by *server) {
 	if !k.exclusive() || !w.safe || current == nil || current == w.on || current.stores(w) {
 		return
 	}
-	if !w.on.opened && k.promotedAgain(w.on) {
+	if promoted := by == nil && w.on.openedAt > k.publishedAt; promoted || !w.on.opened && k.promotedAgain(w.on) {
 		return // the write stays protected: the next publication must have it
 	}
 	k.checks++

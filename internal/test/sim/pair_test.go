@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 var thirdVotes = []string{"witness", "delayed"}
@@ -153,25 +154,31 @@ func TestPlannedWorkOnAPairKeepsWritesGoing(t *testing.T) {
 			stop(t, c, s1, s2)
 			c.requireLossless(t)
 		})
-		eachPair(t, name+" and a crash of the primary", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
-			stop(t, c, s1, s2)
+		crash := func(t *testing.T, c *cluster, s1, s2 *server) {
 			s1.crash("crash")
-			c.replaceMonitors()
 			s2.boot()
 			c.pass(20 * time.Second)
 			c.command(c.leader(), monitor.Command{Action: monitor.ActMaintenance, Server: s2.name})
 			c.pass(time.Minute)
 			c.waits(t)
-			require.Contains(t, c.ask(monitor.Command{Action: monitor.ActFailover}), "alone")
+			require.NotEmpty(t, c.order(monitor.Command{Action: monitor.ActFailover}))
 			c.requireLossless(t)
 			require.Same(t, s1, c.primary())
+		}
+		eachPair(t, name+" and a crash of the primary", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+			stop(t, c, s1, s2)
+			crash(t, c, s1, s2)
+		})
+		eachPair(t, name+" and a crash of everything", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+			stop(t, c, s1, s2)
+			c.replaceMonitors()
+			crash(t, c, s1, s2)
 		})
 	}
 	for _, dumps := range []bool{false, true} {
 		copies := func(o *Options) { o.Dumps = dumps }
 		eachPair(t, fmt.Sprint("rebuild/dump=", dumps), pairLayouts, copies, func(t *testing.T, c *cluster, s1, s2 *server) {
-			c.command(c.leader(), monitor.Command{Action: monitor.ActRebuild, Server: s2.name})
-			c.pass(3 * time.Second)
+			require.Empty(t, c.order(monitor.Command{Action: monitor.ActRebuild, Server: s2.name}))
 			for range 60 {
 				require.True(t, c.confirmsOn(s1))
 			}
@@ -230,7 +237,8 @@ func TestPairWaits(t *testing.T) {
 			c.onAloneWrite = func() { require.Empty(t, s1.named()+s2.named()) }
 			fail(c, s1, s2)
 			c.pass(time.Minute)
-			require.False(t, s1.up && c.confirmsOn(s1) || s2.up && c.confirmsOn(s2))
+			standsIn := c.opt.Layout.Delay > 0 && !s1.up // the failover makes the delayed replica acknowledge
+			require.Equal(t, standsIn, c.confirmsOn(c.primary()))
 			c.requireLossless(t)
 		}
 		eachPair(t, "no_acknowledger is wait/"+name, pairLayouts, func(o *Options) { o.Layout.NoAcknowledger = "wait" }, waits)
@@ -303,7 +311,8 @@ func TestMonitorOfAPairStopsAfterEveryStatement(t *testing.T) {
 					if s.up {
 						require.Nil(t, c.w.failed)
 						require.True(t, c.confirmsOn(s))
-						inMaintenance := c.leader().View().Servers[1].Maintenance != nil // else the command has gone with its monitor
+						// Otherwise the command has gone with its monitor.
+						inMaintenance := slices.Contains(c.leader().View().Servers[1].State, topology.LabelMaintenance)
 						require.Equal(t, p.alone && (p.name != "maintenance" || inMaintenance), !s.semi.primary)
 					}
 					c.requireLossless(t)
