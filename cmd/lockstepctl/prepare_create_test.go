@@ -18,11 +18,16 @@ import (
 // newInstalled is three servers with one server_id, each of which has created its own administrator.
 func newInstalled(t *testing.T, version string, args ...string) *unprepared {
 	t.Helper()
+	return newInstalledOf(t, 3, version, args...)
+}
+
+func newInstalledOf(t *testing.T, servers int, version string, args ...string) *unprepared {
+	t.Helper()
 	suite.Extended(t)
 	u := &unprepared{Cluster: &testdb.Cluster{}, dir: t.TempDir()}
 	u.login = []string{"--timeout=1m", "--user=admin", "--password-file=" + u.file(t, "admin", "Adm1n-pw")}
 	var addresses []string
-	for _, name := range []string{"s1", "s2", "s3"} {
+	for _, name := range []string{"s1", "s2", "s3"}[:servers] {
 		include := filepath.Join(u.dir, name)
 		require.NoError(t, os.Mkdir(include, 0o700))
 		s := testdb.New(t, testdb.Options{Name: name, ServerID: 1, Version: version, NoAccounts: true,

@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-// unprepared is three writable servers that replicate asynchronously by file and position.
+// unprepared is writable servers that replicate asynchronously by file and position.
 type unprepared struct {
 	*testdb.Cluster
 	dir, config string
@@ -29,8 +29,13 @@ type unprepared struct {
 
 func newUnprepared(t *testing.T, version string, args ...string) *unprepared {
 	t.Helper()
+	return newUnpreparedOf(t, 3, version, args...)
+}
+
+func newUnpreparedOf(t *testing.T, servers int, version string, args ...string) *unprepared {
+	t.Helper()
 	options := testdb.Options{Version: version, ExtraArgs: append(args, "--report-host=")}
-	u := &unprepared{Cluster: testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: options, NoReplication: true}), dir: t.TempDir()}
+	u := &unprepared{Cluster: testdb.NewCluster(t, servers, testdb.ClusterOptions{Server: options, NoReplication: true}), dir: t.TempDir()}
 	u.login = []string{"--timeout=1m", "--user=admin", "--password-file=" + u.file(t, "admin", "Adm1n-pw")}
 	for _, s := range u.Replicas() {
 		change := "CHANGE MASTER TO MASTER_USE_GTID=no"
@@ -53,9 +58,13 @@ func newUnprepared(t *testing.T, version string, args ...string) *unprepared {
 	u.awaitTable(t, "writes")
 
 	u.file(t, "lockstep.password", awkwardPassword)
-	r := ctl(t, append([]string{"init", "--from", u.Servers[2].Addr(), "--secrets", u.dir}, u.login...)...)
+	r := ctl(t, append([]string{"init", "--from", u.Servers[servers-1].Addr(), "--secrets", u.dir}, u.login...)...)
 	require.Equal(t, exitOK, r.code, r.stderr)
-	require.Empty(t, r.stderr)
+	if servers == 2 {
+		require.Contains(t, r.stderr, "--witness")
+	} else {
+		require.Empty(t, r.stderr)
+	}
 	u.config = u.file(t, "lockstep.toml", withTestTimeout(t, r.stdout))
 	return u
 }

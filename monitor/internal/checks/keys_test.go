@@ -49,9 +49,10 @@ func TestKeysThatAreNotInEffect(t *testing.T) {
 			"replication_tls s1;replication_tls s3;", "ssl_cert"},
 		"another account": {func(c scene) { c.ReplicationUser, c.s[1].Replication[0].User = "new", "old" },
 			"", `s2 replicates as "old"`},
-		"another address":         {func(c scene) { c.s[0].PrivateAddress = "lan:3306" }, "", "not from private_address lan:3306"},
-		"a third server":          {grown, "semi_sync_off s1;", "--apply --drop-ins"},
-		"a delayed third server":  {func(c scene) { grown(c); c.s[2].Replication[0].Delay = 60 }, "", ""},
+		"another address": {func(c scene) { c.s[0].PrivateAddress = "lan:3306" }, "", "not from private_address lan:3306"},
+		"a third server":  {grown, "semi_sync_off s1;", "--apply --drop-ins"},
+		"a delayed third server that may acknowledge": {
+			func(c scene) { grown(c); c.s[2].Replication[0].Delay, c.s[2].SemiSync.ReplicaOn = 60, true }, "", ""},
 		"semi-sync is left alone": {func(c scene) { grown(c); c.LeaveSemiSync = true }, "", ""},
 		"no key needs semi-sync":  {func(c scene) { c.AutoFailover = true }, "", "to turn it on"},
 		"semi-sync was turned off": {func(c scene) { grown(c); c.s[1].SemiSync.ReplicaOn, c.s[2].SemiSync.ReplicaOn = true, true },

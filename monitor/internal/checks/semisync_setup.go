@@ -65,7 +65,8 @@ func semiSyncReplicas(e *env.Env, s *snapshot.Snapshot, primary int) (enough, on
 		}
 	}
 	needed := max(p.SemiSync.WaitCount, 1)
-	return fit > needed && allowed >= needed, setUp >= min(needed+1, allowed)
+	spare := fit > needed || acks.Partner(s.Servers, primary) >= 0 // the primary of a pair goes on alone instead
+	return spare && allowed >= needed, setUp >= min(needed+1, allowed)
 }
 
 // grewFromPair reports whether a cluster still has a pair's quorum, or has more than two servers with data only by additions.
@@ -82,7 +83,11 @@ func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 	explained := slices.ContainsFunc(r.Faults, func(f snapshot.Fault) bool {
 		return f.Code == "semi_sync_suspended" || f.Code == "semi_sync_lost"
 	})
-	if !enough || explained {
+	if !enough || explained || s.MayBeAsync {
+		return
+	}
+	if acks.Partner(s.Servers, primary) >= 0 {
+		reportAsynchronousPair(e, s, primary, r)
 		return
 	}
 	turnedOn := p.SemiSync
@@ -103,4 +108,20 @@ func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 		"a failover can lose the last commits, and silent_primary_delay has no effect",
 		prepareCommand+withDropIns+", before any change of quorum; "+
 			"to stay asynchronous, remove silent_primary_delay from the configuration")
+}
+
+// reportAsynchronousPair is a fault if failovers are automatic and prepare would set semi-sync up now.
+func reportAsynchronousPair(e *env.Env, s *snapshot.Snapshot, primary int, r *Report) {
+	const text, remedy = "the pair replicates asynchronously: a failover can lose the last commits", prepareCommand + withDropIns
+	switch {
+	case len(s.Graph.External[primary]) > 0:
+	case s.OlderMonitor != "":
+		r.Notes = append(r.Notes, text+"; prepare cannot change that while "+s.OlderMonitor)
+	case e.Policy.StateSchema == "-":
+		r.Notes = append(r.Notes, text+"; for lossless semi-sync, set state_schema and run "+remedy)
+	case !e.Policy.AutoFailover:
+		r.Notes = append(r.Notes, text+"; for lossless semi-sync, run "+remedy)
+	default:
+		r.fault("semi_sync_off", s.Servers[primary].Name, text, remedy+"; to stay asynchronous, add --async")
+	}
 }

@@ -26,6 +26,8 @@ type Snapshot struct {
 	// OlderMonitor describes a monitor that could promote a server without reading the row "alone": an earlier release, or
 	// a MaxScale. It is "" if there is none.
 	OlderMonitor string
+	// MayBeAsync is true if the state table has the choice of lockstepctl prepare --async, or has not been read yet.
+	MayBeAsync bool
 }
 
 // Primary is what this monitor knows about the cluster's primary.

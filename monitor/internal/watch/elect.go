@@ -44,6 +44,7 @@ func (el *elector) elect(ctx context.Context, fleet *executor.Fleet, servers []t
 	}
 	el.older = el.older.after(s, el.Rosters, el.Config.TrustedLockUsers)
 	s.OlderMonitor = el.older.text
+	s.MayBeAsync = el.Store.Async.MayBeChosen()
 	return s
 }
 

@@ -45,7 +45,7 @@ func olderInSight(rows []locks.Row, rosters []presence.Roster, trustedUsers []st
 	}
 	for i := range rows {
 		if h := rows[i].ServerLock.Holder; rows[i].Peer == locks.PeerNoLockstep && h.Trusted && !h.Former {
-			return "another program, such as a MaxScale, has held the lock on " + rows[i].Server
+			return "a MaxScale may be running (another program has held the lock on " + rows[i].Server + ")"
 		}
 	}
 	return ""

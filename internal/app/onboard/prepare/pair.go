@@ -94,10 +94,9 @@ func (p *planner) alone() string {
 // chooseAsync stores the operator's choice for a pair, and applies an earlier one. In a larger cluster --async counts for one run,
 // because a migration begins with it. A choice from the time as a pair outlasts an addition, but not lossless semi-sync.
 func (p *planner) chooseAsync() {
-	row := slices.MaxFunc(p.facts, func(a, b Facts) int { return cmp.Compare(a.Async.Version, b.Async.Version) }).Async
-	stored := row.Value == "true"
+	last := slices.MaxFunc(p.facts, func(a, b Facts) int { return cmp.Compare(a.Async.Number, b.Async.Number) }).Async
 	lossless := p.primary.SemiSync.Waits()
-	chosen := stored && !p.options.EndAsync && !lossless
+	chosen := last.Chosen && !p.options.EndAsync && !lossless
 	if p.options.Async && p.partner != nil && p.cfg.Operations.Schema() != "" && !p.cfg.Operations.LeaveSemiSync && !p.besideMaxScale() {
 		if p.alone() != "" {
 			p.manual("--async has no effect while %s confirms commits alone. Let the replica catch up, so that lockstepd ends that.", p.alone())
@@ -106,14 +105,14 @@ func (p *planner) chooseAsync() {
 		p.endsSemiSync = lossless && p.recordedSemiSync().On // otherwise another tool has set it up
 		chosen = !lossless || p.endsSemiSync
 	}
-	if p.staysAsync = chosen; chosen == stored {
+	if p.staysAsync = chosen; chosen == last.Chosen {
 		return
 	}
-	value, purpose := "true", "record that the cluster stays asynchronous"
+	purpose := "record that the cluster stays asynchronous"
 	if !chosen {
-		value, purpose = "false", "forget an earlier --async"
+		purpose = "forget an earlier --async"
 	}
-	p.storeRow(purpose, statetable.Row{Name: statetable.AsyncName, Value: value, Version: row.Version + 1, Writer: "prepare"})
+	p.storeRow(purpose, statetable.Async{Number: last.Number + 1, Chosen: chosen}.Row("prepare"))
 }
 
 // recordedSemiSync is the zero value for a missing row.

@@ -54,7 +54,7 @@ func (c *scene) suspended() *scene {
 }
 
 func (c *scene) remembersAsync() *scene {
-	c.s[1].Async = statetable.Row{Value: "true", Version: 6}
+	c.s[1].Async = statetable.Async{Number: 6, Chosen: true}
 	return c
 }
 
@@ -70,7 +70,7 @@ func TestPair(t *testing.T) {
 		change     func(*scene)
 		has, lacks string
 	}{
-		"two votes": {func(c *scene) { c.pair() }, "recover PRIMARY.*" + dropIn + ".*" + on + ".*until 1 semi", "commits hang|asynchronous'"},
+		"two votes": {func(c *scene) { c.pair() }, "recover PRIMARY.*" + dropIn + ".*" + on + ".*until 1 semi", "commits hang|'asynchronous"},
 		"MySQL": {func(c *scene) { c.pair().mySQL("8.4.0") },
 			"semisync_source.so.*relay_log_recovery = ON.*s1> SET GLOBAL rpl_semi_sync_source_enabled=ON", "left as it is"},
 		"a witness":        {func(c *scene) { c.witnessS3() }, "go on alone.*" + on, "recover|s3> [^\n]*" + touched},
@@ -114,10 +114,10 @@ func TestPair(t *testing.T) {
 		"--async":             {func(c *scene) { c.pair().options.Async = true }, "--async=false.*s2> [^\n]*" + remember + ".*s1> [^\n]*" + remember, touched},
 		"--async of three":    {func(c *scene) { c.options.Async = true }, "left as it is", remember},
 		"--async by MaxScale": {func(c *scene) { c.pair().lossless().options.Async, c.cfg.Passive = true, true }, "as it is", remember + "|" + off},
-		"remembered":          {func(c *scene) { c.pair().remembersAsync() }, "--async=false", touched + "|asynchronous'"},
+		"remembered":          {func(c *scene) { c.pair().remembersAsync() }, "--async=false", touched + "|'asynchronous"},
 		"remembered by three": {func(c *scene) { c.remembersAsync() }, "--async=false", touched},
-		"--async=false":       {func(c *scene) { c.pair().remembersAsync().options.EndAsync = true }, `'asynchronous', 'false', 7,.*` + on, "stays"},
-		"turned on by hand":   {func(c *scene) { c.pair().remembersAsync().lossless() }, dropIn + `.*'asynchronous', 'false'`, off},
+		"--async=false":       {func(c *scene) { c.pair().remembersAsync().options.EndAsync = true }, `'asynchronous 7', 'false',.*` + on, "stays"},
+		"turned on by hand":   {func(c *scene) { c.pair().remembersAsync().lossless() }, dropIn + `.*'asynchronous 7', 'false'`, off},
 		"the way out": {func(c *scene) { c.pair().lossless().options.Async = true },
 			"no longer wait.*" + remember + ".*" + off + `.*"on":false[^\n]*, 5,`, dropIn},
 		"the way out, interrupted": {func(c *scene) { c.pair().remembersAsync().suspended().s[0].Alone.Server = "" }, `"on":false`, on},
