@@ -100,8 +100,9 @@ func (r *reader) voters(v *values, c Cluster) {
 		r.warn(at, printed, fmt.Sprintf("with %s the cluster cannot tolerate a server failure", plural(n)),
 			`give three servers a vote; a small one with promotion = "must_not" will do as the third`)
 	case n == 2:
-		r.warn(at, printed, "with two votes, a monitor on each side of a network partition has a majority of the servers that it reaches",
-			`use majority_of_all once this file lists a third server; a small one with promotion = "must_not" will do`)
+		r.warn(at, printed, "with two votes, commits wait for an operator if the replica fails; "+
+			"without lossless semi-sync, both sides of a network partition take writes instead",
+			"use majority_of_all once this file lists a third server; a witness will do")
 	case n%2 == 0:
 		r.warn(at, printed, fmt.Sprintf("an even number of votes, %d, can be split in two halves, neither of which is a majority", n),
 			"add a server, or give one votes = 0")

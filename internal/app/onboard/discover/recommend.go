@@ -49,7 +49,10 @@ func (c Cluster) Recommend(o Options) draft.File {
 		f.Notes = append(f.Notes,
 			"No replica is connected, so there is nothing to fail over to. For a new cluster, list all servers in --from.")
 	case 2:
-		f.Notes = append(f.Notes, "Two servers cannot be both lossless and available after a failure. Add a third if you can.")
+		if len(c.withData()) == len(c.Servers) {
+			f.Notes = append(f.Notes, "After lockstepctl prepare, two servers lose no commit, but commits wait for an operator if the "+
+				"replica fails. A third server avoids that, even one that only votes (--witness).")
+		}
 	}
 	if _, note := c.crossSite(); note != "" {
 		f.Notes = append(f.Notes, note)
@@ -93,7 +96,7 @@ func (c Cluster) settings(o Options) draft.Table {
 	}
 	if len(c.Servers)+len(c.Unreachable) == 2 {
 		t.Add("quorum", draft.String(config.QuorumMajorityOfRunning), "One of two servers is no majority, so count only those that answer. "+
-			"If the network between the two splits, both can become primary.")
+			"If the network between the two splits, both can become primary; with the semi-sync of lockstepctl prepare, only one confirms commits.")
 	}
 	if needed, _ := c.crossSite(); needed {
 		t.Add("cross_site_semi_sync", on, "Only replicas outside the primary's site acknowledge, so that the loss of any one site loses no commit.")
