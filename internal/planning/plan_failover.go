@@ -111,6 +111,9 @@ func (f *failoverPlanner) promote(plan Plan, i int, channel string, first ...rec
 	alone := f.pl.goesAsynchronous(a, i)
 	plan.Steps = f.withAloneRow(plan.Steps, i, alone)
 	switch {
+	case alone && f.c.KeepsAlone:
+		semiSync = topology.SemiSync{}
+		plan.warning = to.Name + " confirms commits alone, and has their only copy, until " + f.from.Name + " is back and has caught up"
 	case alone:
 		semiSync = topology.SemiSync{}
 		plan.warning = "semi-sync is off on " + to.Name + ", because too few replicas are left to acknowledge: " +

@@ -50,7 +50,10 @@ func (a Alone) Names(server string) bool {
 func (a Alone) InUse() bool { return len(a.Rivals("")) > 0 }
 
 // Permits reports whether a server may confirm commits without an acknowledgement.
-func (a Alone) Permits(server string) bool { return a.Copy(server).Own() && len(a.Rivals(server)) == 0 }
+func (a Alone) Permits(server string) bool {
+	own := a.Copy(server)
+	return own.Own() && !a.outdated(own) && len(a.Rivals(server)) == 0
+}
 
 // Rivals lists the other servers that may have confirmed commits alone. A server's own claim outranks older copies.
 func (a Alone) Rivals(server string) (names []string) {
