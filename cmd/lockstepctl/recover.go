@@ -31,7 +31,8 @@ func recoverCommand(a *app) *cobra.Command {
 		Long: "Declare the data of SERVER to be the cluster's: the last survivor, the smaller of two sites, a\n" +
 			"standby, or a restored backup. It needs no monitor and no majority. It shows what will be lost,\n" +
 			"applies the relay log, stores a server list without the servers that do not answer, and makes\n" +
-			"SERVER writable. Running monitors follow. It is safe to interrupt and repeat.\n" +
+			"SERVER writable. Running monitors follow. It is safe to interrupt and repeat.\n\n" +
+			"If the commits of a pair wait for a replica that is down, name the primary: it then goes on alone.\n" +
 			"See docs/runbooks/majority-lost.md#a-site-is-lost and docs/special/point-in-time.md.",
 		Example: "  lockstepctl recover db3 --config lockstep.toml --dry-run\n  lockstepctl recover db3 --config lockstep.toml",
 	}
@@ -111,8 +112,8 @@ func (f *recoverFlags) run(a *app, cmd *cobra.Command, server string) error {
 		for _, name := range plan.NotReplicating {
 			p.line("%s does not replicate yet; lockstepctl explain says why.", clean(name))
 		}
-		if len(plan.Silent)+len(plan.Diverged) > 0 {
-			p.line("To restore redundancy, add servers with lockstepctl server add, and then run lockstepctl prepare --apply.")
+		if plan.Next != "" {
+			p.line("%s", clean(plan.Next))
 		}
 	}})
 }
@@ -124,8 +125,11 @@ func (f *recoverFlags) ask(a *app, cmd *cobra.Command, plan recovery.Plan) error
 	if err := a.canAsk(cmd); err != nil {
 		return err
 	}
-	if len(plan.Silent) == 0 {
+	switch len(plan.Silent) {
+	case 0:
 		return a.confirm(cmd.Context(), "Make "+clean(plan.Server)+" the primary?")
+	case 1:
+		return a.confirm(cmd.Context(), "Have you made sure that "+clean(plan.Silent[0])+" is down, and not only cut off?")
 	}
 	return a.confirm(cmd.Context(), "Have you made sure that these servers are down, and not only cut off: "+clean(strings.Join(plan.Silent, ", "))+"?")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -46,6 +47,8 @@ type Plan struct {
 	Overrides []string `json:"overrides"`
 	// Durability says what protects the commits afterwards. Run corrects it if a replica does not connect.
 	Durability string `json:"durability"`
+	// Next says how to get the servers back that are left out.
+	Next string `json:"next,omitempty"`
 
 	cluster Cluster
 	list    members.List
@@ -126,6 +129,7 @@ func NewPlan(c Cluster, v Sight, r Request) (Plan, error) {
 		p.checkTarget()
 		p.sortOthers()
 		p.checkChannels()
+		p.checkAlone()
 	}
 	if len(p.refused) > 0 {
 		return Plan{}, &RefusedError{p.refused}
@@ -175,7 +179,7 @@ func (p *planner) finished() bool {
 	reached, all := p.votes()
 	_, member := p.cluster.List.Find(p.Server)
 	return p.cluster.List.Term() > 0 && member && 2*reached > all && p.target.Writable() && p.closed() == statetable.Closed{} &&
-		row[statetable.Primary](p.sight, statetable.PrimaryName).Server == p.Server
+		row[statetable.Primary](p.sight, statetable.PrimaryName).Server == p.Server && !p.waitsForPartner()
 }
 
 // standby reports whether the server is read-only, and replicates only from outside the cluster or belongs to a recorded standby.
@@ -189,7 +193,7 @@ func (p *planner) standby() bool {
 
 // checkMajority refuses what the monitors can do themselves, with all their checks.
 func (p *planner) checkMajority() {
-	if reached, all := p.votes(); 2*reached > all && !p.standby() && p.closed() == (statetable.Closed{}) {
+	if reached, all := p.votes(); 2*reached > all && !p.standby() && p.closed() == (statetable.Closed{}) && !p.waitsForPartner() {
 		p.doubt("let a monitor choose the primary (lockstepctl explain says what it waits for)",
 			"%d of %d votes answer, which is a majority, and no monitor has noticed a restore", reached, all)
 	}
@@ -250,7 +254,14 @@ func (p *Plan) dropped(v Sight, s *Server) []topology.Replication {
 
 // describe fills in what the operator is told.
 func (p *planner) describe() {
-	if silent := strings.Join(p.Silent, ", "); silent != "" {
+	switch silent := strings.Join(p.Silent, ", "); {
+	case len(p.Silent) == 1 && p.waitsForPartner():
+		p.Unknowns = append(p.Unknowns, "whether "+silent+" is down or only cut off; if it was cut off, it may have become the primary, "+
+			"and the commits that it has confirmed since are lost")
+	case len(p.Silent) == 1:
+		p.Unknowns = append(p.Unknowns, "whether "+silent+" is down or only cut off; if it runs, it may be a primary that takes writes",
+			"which commits only "+silent+" has; those are lost, even if clients saw them succeed")
+	case silent != "":
 		p.Unknowns = append(p.Unknowns, "whether "+silent+" are down or only cut off; if they run, they may have a primary that takes writes",
 			"which commits only "+silent+" have; those are lost, even if clients saw them succeed")
 	}
@@ -275,6 +286,26 @@ func (p *planner) describe() {
 	if row[statetable.Pause](p.sight, statetable.PauseName).Paused {
 		p.change("the pause ends")
 	}
-	p.change("%s becomes the writable primary", p.Server)
-	p.Durability = p.durability(p.acknowledgers(p.sight, false))
+	if p.waitsForPartner() && !p.cluster.Policy.LeaveSemiSync {
+		p.change("%s stays the primary, and confirms the commits that wait", p.Server)
+	} else {
+		p.change("%s becomes the writable primary", p.Server)
+	}
+	p.Durability, p.Next = p.durability(p.acknowledgers(p.sight, false)), p.wayBack()
+}
+
+func (p *planner) wayBack() string {
+	out, partner := slices.Concat(p.Silent, p.Diverged), p.partner()
+	switch {
+	case len(out) == 0:
+		return ""
+	case len(out) > 1 || partner == nil || partner.Name != out[0]:
+		return "To restore redundancy, add servers with lockstepctl server add, and then run lockstepctl prepare --apply."
+	}
+	text := fmt.Sprintf("When %s runs again, run lockstepctl server add %s --address %s -u ADMIN -p.",
+		partner.Name, human.ShellWord(partner.Name), human.ShellWord(partner.Address))
+	if p.semiSync.PrimaryOn && !p.cluster.Policy.LeaveSemiSync {
+		text += " The monitors turn semi-sync on again when it has caught up."
+	}
+	return text
 }

@@ -66,7 +66,7 @@ func (p *Plan) runStep(ctx context.Context, servers Servers, st step, say func(s
 		if err := w.execute(ctx, servers, say); err != nil {
 			return nil, err
 		}
-		if st.once || st.patience > 0 && waited >= st.patience {
+		if st.once && !w.again || st.patience > 0 && waited >= st.patience {
 			return v, nil
 		}
 		if err := servers.Sleep(ctx, pollInterval); err != nil {

@@ -11,6 +11,9 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// writer is the name under which the rows are written.
+const writer = "lockstepctl"
+
 // endedRows describe the former primary and its operations. Every release reads null as the empty value of a row.
 var endedRows = []string{
 	statetable.PauseName, statetable.MoveName, statetable.HandoffName, statetable.EpochName,
@@ -23,7 +26,7 @@ func stored[T any](p *Plan, name string, step uint64, value T) statetable.Row {
 	if err != nil {
 		panic(err) // it has only strings, numbers and booleans
 	}
-	return statetable.Row{Name: name, Value: string(text), Version: p.list.Version + step, Writer: "lockstepctl"}
+	return statetable.Row{Name: name, Value: string(text), Version: p.list.Version + step, Writer: writer}
 }
 
 // beginTerm decides what the state table says when the new term begins. Marks about the data of other servers stay.
