@@ -19,6 +19,7 @@ func (a *app) switchoverCommand() *cobra.Command {
 			"a pause, the command succeeds without a change. Otherwise it kills the backups, long writes,\n" +
 			"schema changes and lock holders that are in its way, also on a replica that it needs, and retries\n" +
 			"for half of --wait-timeout. Do not use it for a server that keeps running.\n" +
+			"In a pair, the other server then confirms commits alone until that server is back.\n" +
 			"See docs/operate/maintenance.md#restarting-or-rebooting-a-host.",
 	})
 }

@@ -23,7 +23,7 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 	}
 	run := &stoppingServer{a: a, c: c, cluster: cluster, command: command, flags: f}
 	vacating := rolling.Vacating{
-		Server: command.From, Limit: f.limit, View: rollingCluster{a, c, cluster}.View, Switchover: run.switchover,
+		Server: command.From, Limit: f.limit, View: run.view, Switchover: run.switchover,
 		Report: func(line string) { _, _ = fmt.Fprintln(a.stderr, clean(line)) },
 	}
 	if f.dryRun {
@@ -36,6 +36,17 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 		err = run.checkAccess(ctx)
 	case !f.dryRun && f.wait && run.started && err == nil:
 		vacating.AwaitReplica(ctx, time.Until(deadline))
+		if run.paired {
+			run.release(ctx, vacating, time.Until(deadline))
+		}
+	case needless != "" && run.paired && run.primary != command.From:
+		reply := run.release(ctx, vacating, time.Until(deadline)/2)
+		if reply.Plan != nil { // it has become the primary since the view
+			return a.showOperation(ctx, c, cluster, reply, f)
+		}
+		if reply.Text != "" {
+			return a.printReply(reply)
+		}
 	case needless != "":
 		a.announceRestart(ctx, c, cluster, command.From)
 	}
@@ -59,8 +70,32 @@ type stoppingServer struct {
 	command monitor.Command
 	flags   operationFlags
 	started bool
+	// paired is true if the server is one of a pair with semi-sync, and primary is the last primary that a view has shown.
+	paired  bool
+	primary string
 	// document is the last attempt in JSON or YAML. A program expects one document, however many attempts there are.
 	document bytes.Buffer
+}
+
+func (s *stoppingServer) view(ctx context.Context) (monitor.View, error) {
+	v, err := rollingCluster{s.a, s.c, s.cluster}.View(ctx)
+	if err == nil && v.Primary != nil {
+		s.paired, s.primary = s.paired || rolling.InSemiSyncPair(v, s.command.From), v.Primary.Name
+	}
+	return v, err
+}
+
+// release has the primary of a pair go on without the server, which is its replica. The server stops even if that fails.
+func (s *stoppingServer) release(ctx context.Context, vacating rolling.Vacating, limit time.Duration) (reply monitor.Reply) {
+	s.command.Server = "" // a successor that was named is the primary by now
+	err := vacating.Release(ctx, max(limit, announceLimit), func(ctx context.Context) (err error) {
+		reply, err = s.send(ctx)
+		return err
+	})
+	if err != nil {
+		s.a.warn("commits may wait while %s is down, because the primary monitor has not taken the command: %v", s.command.From, err)
+	}
+	return reply
 }
 
 func (s *stoppingServer) switchover(ctx context.Context, limit time.Duration) error {

@@ -48,6 +48,32 @@ func TestSwitchoverFromAnnouncesTheRestartOfAReplica(t *testing.T) {
 	}, s.sent())
 }
 
+func TestSwitchoverFromReleasesThePrimaryOfAPair(t *testing.T) {
+	pair := func(looks ...*operation.Record) *stub {
+		s := newStub(t, http.StatusOK, nil, looks...)
+		s.view.Operations.Partner = "s2"
+		s.view.Servers[0].SemiSync = &monitor.SemiSyncView{Primary: true}
+		s.reply = func(c monitor.Command) (int, any) {
+			switch {
+			case len(s.commands) > 1:
+				return http.StatusOK, monitor.Reply{Text: c.From + " is not the primary"}
+			case c.From == "s1":
+				return http.StatusAccepted, started()
+			}
+			return http.StatusConflict, api.Problem{Error: "a rejoin is running", Code: "busy"}
+		}
+		return s
+	}
+	s := pair()
+	require.Equal(t, result{exitOK, "s2 is not the primary\n", "waiting: a rejoin is running\n"}, s.ctl(t, "switchover --from s2"))
+	require.Equal(t, []monitor.Command{{Action: monitor.ActSwitchover, From: "s2"}, {Action: monitor.ActSwitchover, From: "s2"}}, s.sent())
+
+	s = pair(moved(3, operation.Done))
+	require.Equal(t, exitOK, s.ctl(t, "switchover s2 --from s1").code)
+	require.Equal(t, []monitor.Command{{Action: monitor.ActSwitchover, Server: "s2", From: "s1"}, {Action: monitor.ActSwitchover, From: "s1"}},
+		s.sent())
+}
+
 func TestSwitchoverFromDryRunOnAReplicaChecksTheToken(t *testing.T) {
 	s := newStub(t, http.StatusForbidden, api.Problem{Error: "this token may only read", Code: "forbidden"})
 	require.Equal(t, exitOK, s.ctl(t, "switchover --from s2").code)

@@ -238,6 +238,12 @@ func (v view) acknowledgersWithout(name string) string {
 	if primary.SemiSync == nil || !primary.SemiSync.Primary || name == primary.Name {
 		return ""
 	}
+	if o := v.Operations; name == o.Partner && o.NotAlone != "" {
+		return fmt.Sprintf("without %s the commits of %s would wait, and the monitor does not let it go on alone, because %s",
+			name, primary.Name, o.NotAlone)
+	} else if name == o.Partner && primary.SemiSync.Lossless {
+		return "" // awaitedBy decides once it is in maintenance
+	}
 	needed := primary.SemiSync.Acknowledgements
 	if needed == 0 {
 		return "this lockstepd is too old to say which replicas acknowledge commits; upgrade it"

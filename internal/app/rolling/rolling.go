@@ -272,11 +272,14 @@ func (r *Run) visitAll(ctx context.Context) error {
 	}
 }
 
-// awaitCluster waits between two servers, for all to replicate and for a cluster that was ready to be so again.
+// awaitCluster waits between two servers, for all to replicate, and for a cluster to be as ready and as lossless as it was.
 func (r *Run) awaitCluster(ctx context.Context) (view, error) {
 	p := r.progress
 	return r.await(ctx, r.Patience, func(v view) string {
 		why := v.othersBroken(p.Current)
+		if why == "" && p.Current == "" {
+			why = v.stillAlone()
+		}
 		if why == "" && p.WasReady && p.Current == "" && !v.upgrading() && v.notReady() != "" {
 			return "not ready for failover: " + v.notReady()
 		}

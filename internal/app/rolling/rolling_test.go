@@ -57,6 +57,14 @@ type fake struct {
 	outage func() bool
 	// switchovers are the errors of the next switchovers, whose dry runs pass.
 	switchovers []error
+	// goesAlone suspends semi-sync from five seconds after a maintenance has begun until half a minute after it has ended.
+	goesAlone          bool
+	aloneFrom, aloneTo time.Time
+	notAlone           string
+}
+
+func (f *fake) alone() bool {
+	return f.goesAlone && time.Now().After(f.aloneFrom) && time.Now().Before(f.aloneTo)
 }
 
 func newFake(t *testing.T, n int) *fake {
@@ -104,13 +112,21 @@ func (f *fake) View(context.Context) (monitor.View, error) {
 		if n.delayed || !n.after(now, 20) {
 			s.LagMS = new(int64(60_000))
 		}
-		s.SemiSync = &monitor.SemiSyncView{Primary: n.source == "" && f.needs > 0, Replica: true, Acknowledgements: f.needs, Acknowledges: replicates && !n.async}
+		waits := n.source == "" && f.needs > 0 && !f.alone()
+		s.SemiSync = &monitor.SemiSyncView{Primary: waits, Lossless: waits, Replica: true, Acknowledgements: f.needs,
+			Acknowledges: replicates && !n.async}
 		for label, on := range map[string]bool{topology.LabelMaintenance: n.maintenance, topology.LabelDrained: n.drain} {
 			if on {
 				s.State = append(s.State, label)
 			}
 		}
 		v.Servers = append(v.Servers, s)
+	}
+	if len(f.nodes) == 2 {
+		v.Operations.Partner, v.Operations.NotAlone = map[string]string{"s1": "s2", "s2": "s1"}[f.primary], f.notAlone
+	}
+	if f.alone() {
+		v.Faults = []monitor.FaultView{{Code: "semi_sync_suspended", Server: f.primary}}
 	}
 	if f.outage != nil && f.outage() {
 		v.Outage = &monitor.OutageView{Text: "writes are blocked"}
@@ -135,11 +151,15 @@ func (f *fake) Command(_ context.Context, c monitor.Command) error {
 	case monitor.ActMaintenance:
 		n := f.node(c.Server)
 		n.maintenance = c.Value == "on" || c.Value == "" && n.configured
+		if f.aloneTo = time.Now().Add(30 * time.Second); n.maintenance {
+			f.aloneFrom, f.aloneTo = time.Now().Add(5*time.Second), time.Now().Add(shelfLife)
+		}
 	case monitor.ActRejoin:
 		n := f.node(c.Server)
 		require.Contains(f.t, f.ran, n.name, "it is rejoined before its restart")
 		n.stopped, n.source = false, cmp.Or(n.source, f.primary)
 	case monitor.ActSwitchover:
+		require.False(f.t, f.alone(), "a switchover while the primary is alone")
 		if errs := f.switchovers; len(errs) > 0 {
 			f.switchovers = errs[1:]
 			return errs[0]

@@ -3,6 +3,7 @@ package rolling
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -41,7 +42,17 @@ func (r *Run) takeOut(ctx context.Context, name string) (monitor.ServerView, err
 			return monitor.ServerView{}, err
 		}
 		// Draining takes time, in which another server may have failed, and an outage may have ended the maintenance.
-		v, err = r.await(ctx, r.brief(), needed)
+		var awaited string
+		v, err = r.await(ctx, r.brief(), func(v view) string {
+			why := needed(v)
+			if awaited = ""; why == "" && has(v.server(name), topology.LabelMaintenance) {
+				awaited = v.awaitedBy(name)
+			}
+			return cmp.Or(why, awaited)
+		})
+		if err != nil && awaited != "" && ctx.Err() == nil && answers(v.server(name)) && !errors.As(err, new(*RefusedError)) {
+			err = r.stayInService(ctx, err)
+		}
 		if s := v.server(name); err != nil || has(s, topology.LabelMaintenance) {
 			return s, err
 		}

@@ -82,6 +82,28 @@ func (r Vacating) AwaitReplica(ctx context.Context, limit time.Duration) {
 	}
 }
 
+// Release repeats the switchover command for the replica of a pair until the primary monitor takes it. The monitor then lets the
+// primary confirm commits alone. Without a third vote it can do so only while the replica still runs.
+func (r Vacating) Release(ctx context.Context, limit time.Duration, send func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for reported := ""; ; {
+		err := send(ctx)
+		if err == nil || !passes(err) {
+			return err
+		}
+		if why := obstacle(err); why != reported {
+			r.Report("waiting: " + why)
+			reported = why
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryPause):
+		}
+	}
+}
+
 // startsReplication reports whether a START REPLICA may be running on a MySQL server, or is about to. A shutdown then
 // deadlocks the server. On a busy host, that statement outlasts the switchover, and the probes time out meanwhile.
 func startsReplication(v *monitor.View, server string) bool {
