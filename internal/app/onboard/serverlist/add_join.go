@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
-	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
-	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 // thenRepeat follows a failure that repeating the command alone does not resolve.
@@ -77,23 +74,8 @@ func finish(outcome func(members.Member) string) addStep {
 		if a.copy.replacedLogins != "" {
 			a.Report.Warn("%s", a.copy.replacedLogins)
 		}
-		a.adviseProtection()
+		a.adviseProtection(ctx)
 		a.outcome = a.done(outcome(a.member))
 		return nil
-	}
-}
-
-// adviseProtection names what a cluster that began with two servers has to change to benefit from more.
-func (c *change) adviseProtection() {
-	l, cfg := c.Members(), c.Cluster()
-	withData := slices.DeleteFunc(slices.Clone(l.Servers), func(m members.Member) bool { return m.Witness })
-	semiSync := slices.ContainsFunc(c.view.Servers, func(s monitor.ServerView) bool { return s.SemiSync != nil && s.SemiSync.Primary })
-	if len(withData) >= 3 && !semiSync && !cfg.Operations.LeaveSemiSync {
-		c.Report.Warn("replication is asynchronous, so a failover can lose the last commits; for lossless semi-sync, run " +
-			"lockstepctl prepare --config FILE -u ADMIN -p --apply --drop-ins DIR, and install the drop-ins as it says")
-	}
-	if len(l.Voters()) >= 3 && cfg.Quorum == config.QuorumMajorityOfRunning {
-		c.Report.Warn("majority_of_running lets both sides of a split network act; " +
-			"remove quorum from every monitor's file, and restart the monitors")
 	}
 }

@@ -140,7 +140,7 @@ func (s *setUp) surveyServer(ctx context.Context) (*survey, error) {
 	}
 	n.Empty = n.Empty && !s.copied // the donor may have no tables
 	n.Returning = returning(s.List.Value, s.member)
-	primary, err := s.Inspect(ctx, s.view.Primary.Name)
+	primary, err := s.inspectPrimary(ctx)
 	if err != nil {
 		return nil, err
 	}

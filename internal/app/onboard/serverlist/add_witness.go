@@ -3,7 +3,6 @@ package serverlist
 import (
 	"context"
 
-	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 )
 
@@ -33,12 +32,5 @@ func (a *addition) previewWitness(context.Context) error {
 }
 
 func (a *addition) listWitness(ctx context.Context) error {
-	if err := a.request(ctx, members.Request{Action: members.AddWitness, Server: a.member}); err != nil {
-		return err
-	}
-	if a.Cluster().Quorum == config.QuorumMajorityOfRunning {
-		a.Report.Warn("both sides of a split network can take writes until you remove the key quorum from every monitor's file, and " +
-			"restart them")
-	}
-	return nil
+	return a.request(ctx, members.Request{Action: members.AddWitness, Server: a.member})
 }

@@ -214,7 +214,8 @@ func (c *change) poll(ctx context.Context, limit time.Duration, done func() bool
 func (c *change) done(text string) *Outcome {
 	l := c.Members()
 	if len(l.Voters()) < 3 && c.Cluster().Quorum == config.QuorumMajorityOfAll {
-		c.Report.Warn("with fewer than three votes, the failure of a voting server leaves no majority and no primary; add a server")
+		c.Report.Warn("with fewer than three votes, the failure of a voting server leaves no majority and no primary; " +
+			`add a server or a witness, or, for two servers, set quorum = "majority_of_running" in every monitor's file and restart them`)
 	}
 	return &Outcome{Text: text, List: l}
 }
