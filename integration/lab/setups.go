@@ -36,9 +36,8 @@ func setupScenarios() []scenario {
 		},
 		{
 			name: "two-servers", title: "Primary of two servers killed", monitors: 2, moves: once, pair: true,
-			config: []string{`no_acknowledger = "async"`},
-			fault:  "two servers with majority_of_running and no_acknowledger async; kill -9 of the primary, which restarts after the failover",
-			must:   "the replica is promoted and accepts writes without a replica of its own",
+			fault: "two servers as init and prepare leave them; kill -9 of the primary, which restarts after the failover",
+			must:  "the replica is promoted and confirms commits alone, and no confirmed row is lost",
 			do: func(ctx context.Context, w *world) error {
 				return sequence(ctx, w, w.kill(0), w.replaced0, w.writing(w.monitors...), w.healing(w.restart(0)))
 			},

@@ -89,9 +89,6 @@ func (w *world) startServers(ctx context.Context) error {
 		NoReplication: true,
 		Server:        testdb.Options{Version: w.lab.serverVersion()},
 		Each: func(i int, o *testdb.Options) {
-			if w.spec.pair {
-				o.ExtraArgs = append(o.ExtraArgs, testdb.SemiSyncArgs(o.Version)...)
-			}
 			if h := w.at[i]; h != nil {
 				o.Prefix = h.prefix()
 				o.ExtraArgs = append(o.ExtraArgs, "--bind-address=0.0.0.0", "--report-host="+w.hostName(i))
@@ -183,12 +180,7 @@ func (w *world) install(ctx context.Context) error {
 		}
 		w.monitors = append(w.monitors, d)
 	}
-	err := w.prepare(ctx, c, c.Servers, w.monitors[0].config, "--async="+strconv.FormatBool(w.spec.async))
-	if err != nil || !w.spec.pair {
-		return err
-	}
-	// With one replica, prepare leaves that decision to the operator.
-	return c.EnableSemiSync(ctx)
+	return w.prepare(ctx, c, c.Servers, w.monitors[0].config, "--async="+strconv.FormatBool(w.spec.async))
 }
 
 // changeSource makes a server a replica of the i-th.
