@@ -109,25 +109,31 @@ func testPair(t *testing.T, version string) {
 func TestPrepareReconnectsPair(t *testing.T)        { testReconnectsPair(t, "") }
 func TestPrepareReconnectsPairOnMySQL(t *testing.T) { testReconnectsPair(t, testdb.MySQL) }
 
-// testReconnectsPair changes the connection of the only acknowledger while commits queue up behind it, and no monitor helps.
+// testReconnectsPair changes the connection of the only acknowledger while commits queue up behind it.
 func testReconnectsPair(t *testing.T, version string) {
 	suite.Extended(t)
 	u := newUnpreparedOf(t, 2, version, "--performance-schema=ON")
+	u.Primary().MustExec(t, testdb.WriterTable("app.queued"))
 	w := testdb.StartWriter(t.Context(), func() (string, bool) { return u.Primary().Addr(), true },
-		testdb.WriterOptions{Timeout: time.Minute, Clients: 8})
+		testdb.WriterOptions{Table: "app.queued", Timeout: time.Minute, Clients: 8})
 	require.NoError(t, w.WaitAcked(t.Context(), 5))
 	u.apply(t)
 	u.requireLossless(t)
 
 	u.replaceInConfig(t, `"lockstep_repl"`, `"second_repl"`)
-	r := u.prepare(t, "--apply", "--timeout=20s")
+	require.Regexp(t, `unless\s+lockstepd\s+runs`, u.apply(t))
+	c := u.monitored(t)
+	c.writer.Stop()
+	c.awaitFault(t, "semi_sync_off", false)
+	r := u.prepare(t, "--apply")
 	require.Equal(t, exitOK, r.code, r.stderr)
 	require.Contains(t, r.stderr, "Commits wait while s2 reconnects")
 	status, err := u.Servers[1].ReplicaStatus(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "second_repl", status["Master_User"]+status["Source_User"])
-	u.requireLossless(t)
 	u.requireNoLoss(t, w)
+	c.awaitFault(t, "semi_sync_suspended", false)
+	u.requireLossless(t)
 }
 
 func TestPreparePairBesideOlderMonitor(t *testing.T) {

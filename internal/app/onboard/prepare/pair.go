@@ -74,11 +74,16 @@ func (p *planner) onlyVotes(s *Facts) bool {
 	return p.partner != nil && len(p.acknowledgers) > 0 && !slices.Contains(p.acknowledgers, s)
 }
 
-// pausesCommits reports whether commits may wait while a replica reconnects: a pair has no other way to change that connection.
-// Without GTIDs, prepare could not tell when the replica has applied the commits that only it and the primary have.
-func (p *planner) pausesCommits(s *Facts) bool {
-	source, r := p.link(s)
-	return s == p.partner && s.Acknowledges && source.waitsForReplicas() && (r.UsesGTID || !source.SemiSync.Waits())
+// pauseObstacle says why commits cannot wait while the partner reconnects, or nothing.
+func (p *planner) pauseObstacle() string {
+	switch _, r := p.link(p.partner); {
+	case !p.primary.SemiSync.Waits(), p.endsSemiSync:
+	case !r.UsesGTID: // nothing shows when it has applied the commits that only it and the primary have
+		return onlyAcknowledger
+	case !p.primary.Monitored: // the stop can lose an acknowledgement, which a replica does not repeat
+		return "commits could hang afterwards unless lockstepd runs; start it, and run prepare again"
+	}
+	return ""
 }
 
 // alone returns a server that may confirm alone according to some copy of that row; "" for none.

@@ -107,7 +107,8 @@ func TestPair(t *testing.T) {
 
 		"alone":                 {func(c *scene) { c.pair().suspended() }, dropIn + ".*s1 confirms commits alone", on + "|'semi-sync'|A commit waits u"},
 		"alone, in maintenance": {func(c *scene) { c.pair().suspended().s[1].Maintenance = true }, dropIn, on + "|'semi-sync'"},
-		"TLS": {func(c *scene) { c.needsTLS().lossless().pair() },
+		"TLS without a monitor": {func(c *scene) { c.needsTLS().lossless().pair() }, "lacks the replication_tls.*unless lockstepd", "s2> CHANGE"},
+		"TLS": {func(c *scene) { c.needsTLS().lossless().pair().s[0].Monitored = true },
 			`Commits wait while s2 reconnects.*s2> STOP SLAVE '' IO_THREAD;\ns2> -- wait until it has applied.*MASTER_SSL=1`, "until 2 semi"},
 		"lossless without GTIDs": {func(c *scene) { c.pair().lossless().s[1].Replication[0].UsesGTID = false }, "left alone", "s2> CHANGE"},
 
