@@ -84,7 +84,7 @@ func (l *life) copyTo(targets []*testdb.Server, args ...string) string {
 }
 
 func (l *life) supervise(cloned []*testdb.Server) {
-	for _, s := range l.servers {
+	for _, s := range l.members() {
 		request := l.path(s.Name() + ".d/restart")
 		if _, err := os.Stat(request); err == nil {
 			if l.beforeRestart != nil {

@@ -116,7 +116,7 @@ func (l *life) losePower() {
 	secondary := l.other(leader)
 	l.freezeDaemon(secondary) // it must not act between the kills
 	leader.kill()
-	for _, s := range shuffled(l.random, l.servers) {
+	for _, s := range shuffled(l.random, l.members()) {
 		require.NoError(l.t, s.Kill())
 	}
 	l.thawDaemon(secondary)
@@ -130,7 +130,7 @@ func (l *life) losePower() {
 func (l *life) startAll() {
 	l.allStartedAt = time.Now()
 	var starts []func()
-	for _, s := range l.servers {
+	for _, s := range l.members() {
 		starts = append(starts, func() { l.restart(s) })
 	}
 	for _, d := range l.daemons {

@@ -43,7 +43,7 @@ func (l *life) awaitHealth() {
 		for _, d := range l.daemons {
 			v := d.view(t)
 			require.True(t, healthy(v), "%s: %v", d.name, v.Diagnoses)
-			require.Len(t, v.Servers, len(l.servers))
+			require.Len(t, v.Servers, len(l.members()))
 			require.Equal(t, readiness.LossNone, v.Readiness.Loss, v.Readiness.LossDetail)
 			primary = v.Primary.Name
 		}

@@ -21,6 +21,7 @@ import (
 var (
 	eventsFlag = flag.String("events", "", "run TestLife with this number of events, or with these events, such as crash,rebuild")
 	seedFlag   = flag.Uint64("seed", 1, "chooses the order of the events and their servers")
+	layoutFlag = flag.String("layout", "", `with -events: "pair" for two servers, or "witness" for two and a witness; by default three`)
 	binFlag    = flag.String("bin", "", "the directory of lockstepd and lockstepctl; by default they are built")
 )
 
@@ -31,20 +32,30 @@ const (
 	poll         = 250 * time.Millisecond
 )
 
+// The layouts besides three servers.
+const (
+	pair            = "pair"
+	pairWithWitness = "witness"
+)
+
 // TestLife is the long life of 'make life'. Without -events, it runs the short lives of CI.
 func TestLife(t *testing.T) {
 	if *eventsFlag != "" {
 		require.Empty(t, os.Getenv("LOCKSTEP_IMAGE"), "a container cannot get its drop-in: name an installation directory")
+		require.Contains(t, []string{"", pair, pairWithWitness}, *layoutFlag, "-layout")
 		events, err := parsePlan(*eventsFlag, *seedFlag)
 		require.NoError(t, err)
-		live(t, "", events)
+		if *layoutFlag != "" {
+			events = mostlyPair(events)
+		}
+		live(t, "", *layoutFlag, events)
 		return
 	}
 	for _, version := range []string{"11.8", testdb.MySQL} {
 		t.Run(version, func(t *testing.T) {
 			testdb.NeedVersion(t, version)
 			t.Parallel()
-			live(t, version, shortLife(*seedFlag))
+			live(t, version, "", shortLife(*seedFlag))
 		})
 	}
 }
@@ -54,9 +65,11 @@ type life struct {
 	t        *testing.T
 	random   *rand.Rand
 	version  string
+	layout   string
 	dir, bin string
 
-	servers []*testdb.Server // the members, oldest first
+	servers []*testdb.Server // the members that have the data, oldest first
+	witness *testdb.Server   // nil in the other layouts
 	named   int              // how many names have been given to servers
 	primary *testdb.Server   // as of the last check or failover
 	daemons []*daemon
@@ -79,9 +92,10 @@ type life struct {
 	beforeRestart func(*testdb.Server)
 }
 
-func live(t *testing.T, version string, events []event) {
+func live(t *testing.T, version, layout string, events []event) {
 	t.Helper()
 	l := newLife(t, version)
+	l.layout = layout
 	l.undergo(0, creation)
 	t.Logf("seed %d on %s", *seedFlag, l.primary.MustQuery(t, "SELECT CONCAT(@@version, ', ', @@version_comment)"))
 	for i, e := range events {
@@ -162,8 +176,8 @@ func (l *life) close() {
 		binaries.NoPanic(l.t, l.read(d.name+".log"))
 	}
 	require.NoError(l.t, l.systemd.Close())
-	for len(l.servers) > 0 {
-		l.discard(l.servers[0])
+	for _, s := range l.members() {
+		l.discard(s)
 	}
 	l.stopClients() // last, because a commit can hang on a frozen server
 	if l.t.Failed() {

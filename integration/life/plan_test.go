@@ -81,6 +81,20 @@ func plan(n int, seed uint64) (events []event) {
 	return events[:n]
 }
 
+// mostlyPair moves each shrink up to the grow before it, so that all other events meet two servers.
+func mostlyPair(events []event) (moved []event) {
+	for _, e := range events {
+		switch e.name {
+		case "grow":
+			moved = append(moved, e, round[slices.Index(namesOf(round), "shrink")])
+		case "shrink":
+		default:
+			moved = append(moved, e)
+		}
+	}
+	return moved
+}
+
 // shortLife is the first round of a seed without the long events.
 func shortLife(seed uint64) []event {
 	return slices.DeleteFunc(plan(len(round), seed), func(e event) bool { return e.long })
@@ -118,6 +132,7 @@ func TestPlan(t *testing.T) {
 		}
 	}
 	require.Contains(t, namesOf(shortLife(1)), "reboot")
+	require.Contains(t, strings.Join(namesOf(mostlyPair(plan(len(round), 1))), ","), "grow,shrink")
 	events, err := parsePlan("rebuild,crash,crash", 1)
 	require.NoError(t, err)
 	require.Equal(t, []string{"rebuild", "crash", "crash"}, namesOf(events))

@@ -13,15 +13,23 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
-// create makes a cluster of one server with data and two empty servers.
+// create makes a cluster of one server with data and empty servers.
 func (l *life) create() {
-	addresses := []string{l.installNew().Addr(), l.installNew().Addr(), l.installNew().Addr()}
+	var addresses []string
+	for range l.size() {
+		addresses = append(addresses, l.installNew().Addr())
+	}
+	command := []string{"init", "--from", strings.Join(addresses, ","), "--secrets=."}
+	if l.layout == pairWithWitness {
+		l.witness = l.installNew()
+		l.servers, command = l.servers[:l.size()], append(command, "--witness", l.witness.Addr())
+	}
 	l.primary = l.pick(l.servers)
 	l.createShop(l.primary)
 	l.write(l.primary.Name()+".d/shop.cnf", "[mysqld]\nevent_scheduler = ON\n") // on MariaDB, the other servers must get it from Lockstep
 	l.primary.MustExec(l.t, "SET GLOBAL event_scheduler=ON")
 	l.write("admin.password", adminPassword)
-	l.configure(l.ctl(asAdmin("init", "--from", strings.Join(addresses, ","), "--secrets=.")...))
+	l.configure(l.ctl(asAdmin(command...)...))
 	l.copyTo(l.replicas(), withRestarts(asAdmin("prepare", withFile, "--apply")...)...)
 	for _, s := range l.replicas() {
 		l.restartAged(s)
@@ -58,7 +66,7 @@ func (l *life) relieve(s *testdb.Server) {
 
 func (l *life) roll() {
 	var before []int
-	for _, s := range l.servers {
+	for _, s := range l.members() {
 		before = append(before, s.Pid())
 	}
 	old, back := l.primary, l.random.IntN(2) == 0
@@ -66,7 +74,7 @@ func (l *life) roll() {
 	l.ctl(withRestarts("rolling", "--yes", withFile, fmt.Sprint("--switch-back=", back))...)
 	l.awaitHealth()
 	require.Equal(l.t, back, l.primary == old, "the primary is %s", l.primary.Name())
-	for i, s := range l.servers {
+	for i, s := range l.members() {
 		require.NotEqual(l.t, before[i], s.Pid(), "%s has not restarted", s.Name())
 	}
 }
@@ -88,38 +96,53 @@ func (l *life) rebuild() {
 	l.stopClients() // the driver keeps a session on every server, so the rebuild would need --force
 	s := l.pick(l.replicas())
 	l.ctl("maintenance", "set", s.Name())
-	damage := []string{"SET sql_log_bin=0", "DELETE FROM app.digit"}
-	if s.MySQL() {
-		damage = append(append([]string{"SET GLOBAL super_read_only=0"}, damage...), "SET GLOBAL super_read_only=1")
-	}
-	s.MustExec(l.t, damage...)
+	l.changeLocally(s, "DELETE FROM app.digit")
 	l.awaitAgreement(inMaintenance(s))
 	l.ctl("maintenance", "clear", s.Name())
 	l.copyTo([]*testdb.Server{s}, asAdmin("rebuild", s.Name(), "--yes")...)
 }
 
+// changeLocally runs a statement on a read-only server, outside its binary log.
+func (l *life) changeLocally(s *testdb.Server, statement string) {
+	statements := []string{"SET sql_log_bin=0", statement}
+	if s.MySQL() {
+		statements = append(append([]string{"SET GLOBAL super_read_only=0"}, statements...), "SET GLOBAL super_read_only=1")
+	}
+	s.MustExec(l.t, statements...)
+}
+
 // lose destroys a server, which may be the primary, with its disk.
-func (l *life) lose() *testdb.Server {
-	s := l.anOlderServer()
+// recovered is true if that has taken the operator's confirmation, which also takes the server out of the list.
+func (l *life) lose() (s *testdb.Server, recovered bool) {
+	s = l.anOlderServer()
+	recovered = l.layout == pair && s != l.primary
 	l.discard(s)
 	if s == l.primary {
 		l.awaitFailover()
 	}
 	l.awaitAgreement(down(s))
-	return s
+	if recovered {
+		l.awaitAgreement(outage("commits_wait"))
+		l.ctl("recover", l.primary.Name(), "--yes", withFile)
+	}
+	l.awaitWrites()
+	return s, recovered
 }
 
 // reinstall sets a lost server up again under its name and address.
 func (l *life) reinstall() {
-	lost := l.lose()
+	lost, recovered := l.lose()
 	s := l.install(lost.Name(), lost.Port())
-	l.awaitAgreement(remediedBy("lockstepctl server add " + s.Name()))
+	if !recovered {
+		l.awaitAgreement(remediedBy("lockstepctl server add " + s.Name()))
+	}
 	l.add(s)
 }
 
 // replace gives a lost server up, and adds another.
 func (l *life) replace() {
-	l.ctl("server", "remove", l.lose().Name(), withFile)
+	lost, _ := l.lose()
+	l.ctl("server", "remove", lost.Name(), withFile)
 	l.grow()
 }
 
@@ -131,11 +154,11 @@ func (l *life) grow() {
 func (l *life) add(s *testdb.Server) {
 	out := l.copyTo([]*testdb.Server{s}, withRestarts(asAdmin("server", "add", s.Name(), "--address", s.Addr(), withFile)...)...)
 	require.Contains(l.t, out, s.Name()+" was added")
-	require.Contains(l.t, out, fmt.Sprint("votes: ", len(l.servers)))
+	require.Contains(l.t, out, fmt.Sprint("votes: ", len(l.members())))
 }
 
 func (l *life) shrink() {
-	require.Greater(l.t, len(l.servers), 3, "the event shrink needs an earlier grow")
+	require.Greater(l.t, len(l.servers), l.size(), "the event shrink needs an earlier grow")
 	s := l.anOlderServer()
 	l.relieve(s)
 	l.ctl("server", "remove", s.Name(), withFile)
@@ -147,7 +170,11 @@ func (l *life) shrink() {
 func (l *life) changePasswords() {
 	for _, prefix := range []string{"", "replication_"} {
 		password := fmt.Sprintf("Pw-%x", l.random.Uint64())
-		l.primary.MustExec(l.t, fmt.Sprintf("ALTER USER `%s` IDENTIFIED BY '%s'", l.setting(prefix+"user"), password))
+		change := fmt.Sprintf("ALTER USER `%s` IDENTIFIED BY '%s'", l.setting(prefix+"user"), password)
+		l.primary.MustExec(l.t, change)
+		if l.witness != nil && prefix == "" { // it replicates nothing
+			l.changeLocally(l.witness, change)
+		}
 		l.write(strings.TrimPrefix(l.setting(prefix+"password_file"), l.dir), password)
 	}
 	l.awaitReplicas()
@@ -168,8 +195,11 @@ func (l *life) restartAll() {
 	for _, d := range shuffled(l.random, l.daemons) {
 		l.stop(d)
 	}
-	for _, s := range append([]*testdb.Server{l.primary}, l.replicas()...) {
-		require.NoError(l.t, s.Stop(l.t.Context()))
+	require.NoError(l.t, l.primary.Stop(l.t.Context()))
+	for _, s := range l.members() {
+		if s != l.primary {
+			require.NoError(l.t, s.Stop(l.t.Context()))
+		}
 	}
 	l.startAll()
 	l.ctl("wait", "primary-monitor")

@@ -79,8 +79,8 @@ func (l *life) rebootReplica() {
 func (l *life) rebootAll() {
 	l.index.writer.Stop() // as in shutDown
 	defer l.suspendDirectWrites()()
-	hosts := make([]host, len(l.servers))
-	for i, s := range shuffled(l.random, l.servers) {
+	hosts := make([]host, len(l.members()))
+	for i, s := range shuffled(l.random, l.members()) {
 		hosts[i].server = s
 	}
 	for i, d := range l.daemons {

@@ -51,6 +51,10 @@ const aYearOfLogs = 30_000
 // restartAged restarts a running server, and gives its binary log a high number if a copy has reset that.
 // A server that starts numbers its log after the highest file in the directory.
 func (l *life) restartAged(s *testdb.Server) {
+	if s == l.witness { // it needs no binary log
+		l.restart(s)
+		return
+	}
 	base := s.MustQuery(l.t, "SELECT @@log_bin_basename")
 	placeholder := fmt.Sprintf("%s.%06d", base, aYearOfLogs)
 	logs, err := filepath.Glob(base + ".[0-9]*")
@@ -71,6 +75,22 @@ func (l *life) server(name string) *testdb.Server {
 	i := slices.IndexFunc(l.servers, func(s *testdb.Server) bool { return s.Name() == name })
 	require.NotEqual(l.t, -1, i, "there is no server %q", name)
 	return l.servers[i]
+}
+
+// members are the servers and the witness.
+func (l *life) members() []*testdb.Server {
+	if l.witness == nil {
+		return slices.Clone(l.servers)
+	}
+	return append(slices.Clone(l.servers), l.witness)
+}
+
+// size is the number of servers with which the life has begun, without the witness.
+func (l *life) size() int {
+	if l.layout == "" {
+		return 3
+	}
+	return 2
 }
 
 func (l *life) replicas() []*testdb.Server {
