@@ -35,6 +35,7 @@ func (c *converter) recommend(t *draft.Table, m *section) {
 		}
 	}
 	c.note("[%s] lacks these settings of a new configuration: %s. Once MaxScale has stopped, add them, "+
-		"and run lockstepctl secure for cluster_id and cluster_key_file; see docs/setup/migrating.md#after-the-hand-over.",
+		"run lockstepctl secure for cluster_id and cluster_key_file, and lockstepctl prepare --async=false for lossless semi-sync; "+
+		"see docs/setup/migrating.md#after-the-hand-over.",
 		m.name, strings.Join(missing, ", "))
 }
