@@ -77,6 +77,7 @@ func (f *failoverPlanner) chooseWithoutCatchUp(candidates []candidate) successio
 	case f.r.To != "" && f.r.To != name:
 		name, reason = f.r.To, "named by an operator"
 		f.checkNamed(ranking, name)
+	case name == "" && f.refuseForRival():
 	case name == "":
 		f.k.noCandidate(ranking, candidates, f.wayWithoutGTIDs())
 	}

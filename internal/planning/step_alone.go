@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 )
 
 // AloneTask is what a step does with the row "alone", which names the only server that may confirm commits without an acknowledgement.
@@ -60,6 +61,20 @@ func (c Cluster) mayGoAlone() bool { return c.MayGoAlone && acks.Partner(c.Serve
 // had the only copy of a commit, no failover could get that commit.
 func (c Cluster) leavesOut(i int) bool {
 	return c.mayGoAlone() && i != c.Primary && i != acks.Partner(c.Servers, c.Primary)
+}
+
+// refuseForRival refuses a failover without a candidate if the primary has gone on alone, and reports whether it has done so.
+// Repairing the partner would not help then.
+func (f *failoverPlanner) refuseForRival() bool {
+	partner := acks.Partner(f.c.Servers, f.c.Primary)
+	if partner < 0 || f.pl.crash != nil {
+		return false
+	}
+	rivals := f.pl.facts().Unrivalled(partner, f.c.Alone)
+	if !rivals.OK() {
+		f.k.refuse(rivals[0].Code, evidence.RecoverWithout(rivals[0].Server, f.c.Servers[partner].Name), "%s", rivals[0].Text)
+	}
+	return !rivals.OK()
 }
 
 // withAloneRow adds the step after which the failed primary cannot go on alone, and successor i can if alone is true.

@@ -3,6 +3,7 @@ package evidence
 import (
 	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -99,6 +100,12 @@ func (f Scene) rival(name string, i int) Reason {
 	return Reason{Code: CodeSuspended, Server: name, Overridable: true,
 		Text:   name + " has been allowed to confirm commits alone, and " + f.name(i) + " may lack some of them",
 		Remedy: "bring " + name + " back, and let " + f.name(i) + " catch up with it"}
+}
+
+// RecoverWithout is the remedy for a server that has a rival, and that no failover can promote.
+func RecoverWithout(rival, server string) string {
+	return "bring " + rival + " back. If it is lost for good, go on without those commits: lockstepctl recover " +
+		human.ShellWord(server) + " --config FILE --force"
 }
 
 // Reunion finds out when the row "alone" may end: once a replica has all that the primary had logged when semi-sync was on again.
