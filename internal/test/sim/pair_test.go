@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/app/recovery"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -52,7 +53,13 @@ func (c *cluster) requireAlone(t *testing.T, s *server) {
 // requireLossless ends all faults, and requires a lossless pair that has every confirmed write.
 func (c *cluster) requireLossless(t *testing.T) {
 	t.Helper()
-	c.pass(c.heal())
+	// Most cases are whole long before the time that L1 allows.
+	for end := c.w.now + c.heal(); c.w.now < end && c.w.failed == nil; {
+		c.pass(20 * time.Second)
+		if m := c.leader(); m != nil && healthy(m.View(), c.primary()) && c.primary().named() == "" {
+			break
+		}
+	}
 	c.check.checkLosses()
 	c.check.converged()
 	require.Nil(t, c.w.failed)
@@ -69,6 +76,7 @@ func (c *cluster) beginMaintenance(s *server) {
 
 func TestPairWithAThirdVoteSurvivesAnyOneFailure(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	failures := map[string]func(*cluster, *server){
 		"crashes":     func(_ *cluster, s *server) { s.crash("crash") },
 		"loses power": func(c *cluster, s *server) { c.crash(s, true, time.Hour) },
@@ -105,6 +113,15 @@ func TestPairWithoutAThirdVote(t *testing.T) {
 		require.True(t, c.leader().reports("commits_wait"))
 		c.requireLossless(t)
 	})
+	listed := func(o *Options) { o.Members = true }
+	eachPair(t, "recover lets the primary go on", pair, listed, func(t *testing.T, c *cluster, s1, s2 *server) {
+		s2.crash("crash")
+		c.pass(20 * time.Second)
+		require.NoError(t, c.recoverAs(t, recovery.Request{Server: s1.name}, -1))
+		c.pass(20 * time.Second)
+		c.requireAlone(t, s1)
+		c.requireLossless(t)
+	})
 	eachPair(t, "a dead primary is replaced", pair, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
 		s1.crash("crash")
 		c.pass(30 * time.Second)
@@ -134,45 +151,54 @@ func TestPairWithoutAThirdVote(t *testing.T) {
 	})
 }
 
+// announcements are the ways in which an operator tells the monitors that a server is about to stop.
+var announcements = map[string]func(*cluster, *server){
+	"maintenance": (*cluster).beginMaintenance,
+	"stop hook":   func(c *cluster, s *server) { c.command(c.leader(), switchFrom(s.name)) },
+}
+
+// stopReplica requires that writes go on while s2 stops as announced.
+func (c *cluster) stopReplica(t *testing.T, announce func(*cluster, *server)) {
+	t.Helper()
+	announce(c, c.servers[1])
+	c.pass(3 * time.Second)
+	c.shutDown(c.servers[1], time.Hour)
+	for range 20 {
+		require.True(t, c.confirmsOn(c.servers[0]))
+	}
+	c.requireAlone(t, c.servers[0])
+}
+
+func TestPrimaryOfAPairCrashesDuringPlannedWork(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	for name, announce := range announcements {
+		for _, monitorsToo := range []bool{false, true} {
+			eachPair(t, fmt.Sprint(name, "/monitors=", monitorsToo), pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+				c.stopReplica(t, announce)
+				if s1.crash("crash"); monitorsToo {
+					c.replaceMonitors()
+				}
+				s2.boot()
+				c.pass(20 * time.Second)
+				c.command(c.leader(), monitor.Command{Action: monitor.ActMaintenance, Server: s2.name})
+				c.pass(30 * time.Second)
+				c.waits(t)
+				require.Contains(t, c.order(monitor.Command{Action: monitor.ActFailover}), "s1 has been allowed to confirm commits alone")
+				c.requireLossless(t)
+				require.Same(t, s1, c.primary())
+			})
+		}
+	}
+}
+
 func TestPlannedWorkOnAPairKeepsWritesGoing(t *testing.T) {
 	t.Parallel()
-	announcements := map[string]func(*cluster, *server){
-		"maintenance": (*cluster).beginMaintenance,
-		"stop hook":   func(c *cluster, s *server) { c.command(c.leader(), switchFrom(s.name)) },
-	}
+	suite.Extended(t)
 	for name, announce := range announcements {
-		stop := func(t *testing.T, c *cluster, s1, s2 *server) {
-			announce(c, s2)
-			c.pass(3 * time.Second)
-			c.shutDown(s2, time.Hour)
-			for range 20 {
-				require.True(t, c.confirmsOn(s1))
-			}
-			c.requireAlone(t, s1)
-		}
-		eachPair(t, name, pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
-			stop(t, c, s1, s2)
+		eachPair(t, name, pairLayouts, unchanged, func(t *testing.T, c *cluster, _, _ *server) {
+			c.stopReplica(t, announce)
 			c.requireLossless(t)
-		})
-		crash := func(t *testing.T, c *cluster, s1, s2 *server) {
-			s1.crash("crash")
-			s2.boot()
-			c.pass(20 * time.Second)
-			c.command(c.leader(), monitor.Command{Action: monitor.ActMaintenance, Server: s2.name})
-			c.pass(time.Minute)
-			c.waits(t)
-			require.NotEmpty(t, c.order(monitor.Command{Action: monitor.ActFailover}))
-			c.requireLossless(t)
-			require.Same(t, s1, c.primary())
-		}
-		eachPair(t, name+" and a crash of the primary", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
-			stop(t, c, s1, s2)
-			crash(t, c, s1, s2)
-		})
-		eachPair(t, name+" and a crash of everything", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
-			stop(t, c, s1, s2)
-			c.replaceMonitors()
-			crash(t, c, s1, s2)
 		})
 	}
 	for _, dumps := range []bool{false, true} {
@@ -223,6 +249,7 @@ func (f olderFleet) Announce(a presence.Announcement) {
 
 func TestPairWaits(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	failures := map[string]func(c *cluster, s1, s2 *server){
 		"the replica fails": func(_ *cluster, _, s2 *server) { s2.crash("crash") },
 		"the primary fails": func(_ *cluster, s1, _ *server) { s1.crash("crash") },

@@ -55,7 +55,7 @@ func (k *console) look(m members.Member, l members.List, skip bool) (sv recovery
 		sv.Found, _ = k.table.Parse(&a.tables[0])
 	}
 	for name, r := range s.state {
-		if version, _ := strconv.ParseUint(r.version, 10, 64); !timeless(name) {
+		if version, _ := strconv.ParseUint(r.version, 10, 64); name != statetable.StampName {
 			sv.Rows[name] = statetable.Row{Name: name, Value: r.value, Version: version}
 		}
 	}
@@ -120,9 +120,6 @@ func (c *cluster) planRecovery(t *testing.T, r recovery.Request) (recovery.Plan,
 	k.servers = cluster.List.Servers
 	r.Now = epoch.Add(c.w.now)
 	plan, err := recovery.NewPlan(cluster, k.Look(t.Context(), cluster.List, r.Server, nil), r)
-	if err == nil && !plan.Done {
-		c.check.relaxed = c.check.relaxed || len(plan.Replicas) == 0 // the operator has been told that semi-sync will be off
-	}
 	return plan, k, err
 }
 

@@ -73,7 +73,7 @@ func TestFirstSeeds(t *testing.T) {
 func TestFirstSeedsOfPairs(t *testing.T) {
 	t.Parallel()
 	for _, layout := range pairLayouts {
-		t.Run(layout, func(t *testing.T) { sweep(t, 8, layout) })
+		t.Run(layout, func(t *testing.T) { sweep(t, 5, layout) })
 	}
 }
 

@@ -58,7 +58,7 @@ func TestAsynchronousPromotionIsJudgedWhenItIsMade(t *testing.T) {
 	t.Parallel()
 	c := scripted(t, func(o *Options) {
 		o.Servers, o.Mode, o.Cuts, o.DefaultFlush, o.WriteEvery = 2, election.MajorityOfRunning, true, true, 24*time.Hour
-		o.Layout.NoAcknowledger = operation.NoAcknowledgerAsync
+		o.Layout.NoAcknowledger, o.State = operation.NoAcknowledgerAsync, false // the row "alone" would protect the write
 	})
 	old, next := c.servers[0], c.servers[1]
 	c.commitOn(old)

@@ -19,11 +19,12 @@ func TestProbedPrimaryStaysOffered(t *testing.T) {
 	}
 }
 
-// After the failover of a pair, commits wait for an acknowledgement. That is no reason to withdraw the new primary.
+// After the failover of a pair that must not go on alone, commits wait for an acknowledgement. That is no reason to withdraw the new primary.
 func TestProbedPrimaryWithoutReplicaStaysOffered(t *testing.T) {
 	t.Parallel()
 	c := scripted(t, func(o *Options) {
 		o.Servers, o.Monitors, o.Mode, o.Calm, o.WriteProbe = 2, 1, election.MajorityOfRunning, true, true
+		o.Layout.NoAcknowledger = "wait"
 	})
 	successor := c.servers[1]
 	c.servers[0].crash("crash")
