@@ -48,7 +48,7 @@ func (b *explainer) explain(v *View, s *snapshot.Snapshot, primary int) {
 
 // addFindings adds the faults and notes of the other parts. The checks come last, because they refute some faults.
 func (b *explainer) addFindings(v *View, s *snapshot.Snapshot, primary int) []snapshot.Fault {
-	report := checks.Report{Notes: v.Notes, Transient: b.Builder.Disrupted(s), Members: b.List.Servers}
+	report := checks.Report{Notes: v.Notes, Transient: b.Builder.Disrupted(s), Members: b.List.Servers, NotAlone: b.leader.NotAlone()}
 	for _, f := range v.Faults {
 		report.Faults = append(report.Faults, findingOf(f))
 	}

@@ -174,6 +174,7 @@ func (f *Forecast) addOutcome(sel selector, candidates []candidate, chosen succe
 		f.add(to.Name, a.expectedShortage)
 	}
 	f.add(to.Name, fault)
+	f.addAloneRow(sel.c, chosen.to)
 	f.add(to.Name, to.RefusesClients())
 	f.add(to.Name, sel.outOfReach(chosen.to))
 	f.add(sel.c.Servers[chosen.donor].Name, sel.donorOutOfReach(chosen))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // AloneTask is what a step does with the row "alone", which names the only server that may confirm commits without an acknowledgement.
@@ -15,7 +16,7 @@ type AloneTask uint8
 const (
 	// ConfirmAlone reads the row afresh, and fails if it names another server than the successor.
 	ConfirmAlone AloneTask = iota
-	// ClaimAlone also makes the row name the successor, and SeizeAlone does so whichever server it names.
+	// ClaimAlone also makes the row name the successor, and SeizeAlone does so for a forced failover.
 	ClaimAlone
 	SeizeAlone
 	// GiveAlone copies the primary's claim to a server that is about to replicate.
@@ -84,22 +85,56 @@ func (f *failoverPlanner) withAloneRow(steps []Step, i int, alone bool) []Step {
 	if !f.c.KeepsAlone {
 		return steps
 	}
-	name, after := "store permission", "only "+to.Name+" may confirm commits alone"
-	action := aloneRow{ClaimAlone, "name " + to.Name + " as the server that may confirm commits alone"}
-	switch {
-	case f.r.Force && !f.pl.facts().Unrivalled(i, f.c.Alone).OK():
-		action.task = SeizeAlone
-	case !alone:
-		name, after = "check permission", "no other server may confirm commits alone"
-		action = aloneRow{ConfirmAlone, "read which server may confirm commits alone"}
+	var added []Step
+	if claims := alone || f.r.Force && !f.pl.facts().Unrivalled(i, f.c.Alone).OK(); claims {
+		for _, voter := range f.c.otherVoters(i) {
+			if voter.Locked { // a backup's lock would keep the row from being written
+				added = append(added, killClients("kill locking sessions", voter, "no backup or other session locks "+voter.Name))
+			}
+		}
+		claim := aloneRow{ClaimAlone, "name " + to.Name + " as the server that may confirm commits alone"}
+		if f.r.Force {
+			claim.task = SeizeAlone
+		}
+		store := newStep("store permission", to.Name, statementLimit, "only "+to.Name+" may confirm commits alone", claim)
+		store.optional = f.r.Force
+		added = append(added, store)
+	} else if !f.r.Force {
+		added = append(added, newStep("check permission", to.Name, statementLimit, "no other server may confirm commits alone",
+			aloneRow{ConfirmAlone, "read which server may confirm commits alone"}))
 	}
-	step := newStep(name, to.Name, statementLimit, after, action)
-	step.optional = f.r.Force && action.task == ConfirmAlone
-	unlocked := 0 // a backup's lock would keep the row from being written
-	if release := releaseLocks(to); len(steps) >= len(release) && len(release) > 0 && steps[0].Name == release[0].Name {
+	unlocked := 0
+	if release := releaseLocks(to); len(release) > 0 && len(steps) >= len(release) && steps[0].Name == release[0].Name {
 		unlocked = len(release)
 	}
-	return slices.Insert(slices.Clone(steps), unlocked, step)
+	return slices.Insert(slices.Clone(steps), unlocked, added...)
+}
+
+// otherVoters are the servers besides successor i that have to store its claim.
+func (c Cluster) otherVoters(i int) (voters []topology.Server) {
+	for j, s := range c.Servers {
+		if j != i && j != c.Primary && s.Up() && s.Votes > 0 && s.SameAs == "" {
+			voters = append(voters, s)
+		}
+	}
+	return voters
+}
+
+// addAloneRow notes what would keep a failover from consulting the row, or from storing the claim of successor i.
+func (f *Forecast) addAloneRow(c Cluster, i int) {
+	if !c.KeepsAlone {
+		return
+	}
+	const needed = "a failover between two servers needs the state table, and "
+	servers := append(c.otherVoters(i), c.Servers[i])
+	if c.StateProblem != "" && !slices.ContainsFunc(servers, func(s topology.Server) bool { return s.Locked }) {
+		f.add("", topology.Fault{Code: "state_not_kept", Text: needed + c.StateProblem, Remedy: runGrants})
+	}
+	for _, s := range c.otherVoters(i) {
+		if f.Asynchronous && s.NoSpace {
+			f.add(s.Name, topology.Fault{Code: "disk_full", Text: needed + "the disk of " + s.Name + " is full", Remedy: "free disk space there"})
+		}
+	}
 }
 
 // giveAloneRow keeps a server that is about to replicate from being promoted without what the primary has confirmed alone.

@@ -140,8 +140,8 @@ var Faults = []Group{
 				"or a failover or `recover` has [turned semi-sync off](../special/successor.md#acknowledgements). Bring a replica back. " +
 				"Until that replica has caught up, a failover between the servers of a pair is refused"},
 		{Code: "semi_sync_off", Verdict: LosesCommits,
-			Doc: "Semi-sync is set up, but is off on the primary: turn it on, or set `move_semi_sync = false`. Or a pair has grown " +
-				"enough for semi-sync, and `silent_primary_delay` needs it: run `prepare` again, or remove that key"},
+			Doc: "Semi-sync is set up, but is off on the primary: turn it on, or set `move_semi_sync = false`. Or the cluster is an " +
+				"asynchronous pair, or has grown from one: run `prepare`, or `prepare --async` to stay asynchronous"},
 		{Code: "events_stopped", Verdict: Harmless,
 			Doc: "The primary has [scheduled events](../special/scheduled-events.md), and `event_scheduler` is not `ON`"},
 		{Code: "binlog_rollover", Verdict: MayBlock,

@@ -3,7 +3,6 @@ package act
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
@@ -15,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // pair is what a term knows about a primary that goes on alone, or may have to.
@@ -46,13 +46,21 @@ func (l *Leader) superviseAlone(ctx context.Context, x *executor.Executor) (agai
 	return again
 }
 
+// NotAlone says why the last attempt to let the primary go on alone has failed; "" if it has not.
+func (l *Leader) NotAlone() string {
+	if l.term == nil {
+		return ""
+	}
+	return l.term.pair.refused
+}
+
 // waitsForPartner returns the partner for which the commits of a serving primary wait, or -1.
 func (l *Leader) waitsForPartner(s *snapshot.Snapshot) int {
-	p, i := s.Current()
-	if !s.Serving() || !p.SemiSync.Blocks() {
+	if p, _ := s.Current(); !s.Serving() || !p.SemiSync.Blocks() {
 		return -1
 	}
-	return acks.Partner(s.Servers, i)
+	_, partner := s.Partner()
+	return partner
 }
 
 // reasonToPart says why the primary should go on alone now. If that is "", again says how soon it may have to.
@@ -64,9 +72,9 @@ func (l *Leader) reasonToPart(s *snapshot.Snapshot) (why string, again time.Dura
 	}
 	p, _ := s.Current()
 	name, due := s.Servers[partner].Name, t.absence.Observe(s.Scene(), partner, s.Now, s.Timing.Interval)
-	switch {
-	case l.plannedWork(s) != "":
-		return l.plannedWork(s), 0
+	switch work := l.plannedWork(s); {
+	case work != "":
+		return work, 0
 	case !l.env.Policy.AutoFailover || l.store.State().Paused: // another tool or an operator may be promoting the partner
 		return "", 0
 	case l.planner.Checks.CommitsStuck(p.Name), due != 0 && p.SentAt >= due:
@@ -79,11 +87,10 @@ func (l *Leader) reasonToPart(s *snapshot.Snapshot) (why string, again time.Dura
 
 // plannedWork says why the partner of the primary can stop at any moment; "" if it is in service, or if there is none.
 func (l *Leader) plannedWork(s *snapshot.Snapshot) string {
-	partner := acks.Partner(s.Servers, s.Index(s.Primary.Current))
-	if partner < 0 {
+	sv, _ := s.Partner()
+	if sv == nil {
 		return ""
 	}
-	sv := &s.Servers[partner]
 	switch run := l.runner.On(sv.Name); {
 	case sv.Maintenance || l.store.State().Overrides[sv.Name].OperatorsMaintenance():
 		return sv.Name + " is in maintenance"
@@ -127,7 +134,7 @@ func (l *Leader) allowRebuild(ctx context.Context, x *executor.Executor, r plann
 func (l *Leader) goAlone(ctx context.Context, x *executor.Executor, why string) error {
 	s := x.Snapshot
 	p, i := s.Current()
-	partner := acks.Partner(s.Servers, i)
+	_, partner := s.Partner()
 	if err := l.objectionToParting(s, partner); err != nil {
 		return err
 	}
@@ -193,7 +200,7 @@ func (l *Leader) tidyAlone(ctx context.Context, x *executor.Executor) (again tim
 	}
 	if err != nil {
 		t.tidyAt = x.Now() + s.Timing.Settle
-	} else if asIntended && slices.Contains(s.Graph.Replicas(i, true), acks.Partner(s.Servers, i)) {
+	} else if asIntended && len(topology.Acknowledgers(s.Servers, s.Graph, i)) > 0 {
 		again = s.Timing.Interval / 4 // no failover is possible until the row has ended
 	}
 	return again

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -35,6 +34,8 @@ func (u *supply) report(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 		if f.Code == topology.CodeCommitsWait {
 			if r.Supply.Unheard != "" {
 				f.Text += "; " + r.Supply.Unheard + " does not answer, and may be the primary now"
+			} else if r.NotAlone != "" {
+				f.Text += "; it cannot go on alone, because " + r.NotAlone
 			}
 			r.Faults[i] = snapshot.Fault{Code: topology.CodeCommitsWait, Server: f.Server, Text: f.Text,
 				Remedy: cmp.Or(r.Supply.Remedy(s.Servers, primary), f.Remedy)}
@@ -59,7 +60,7 @@ func (u *supply) report(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 // unheardPartner is acks.Supply.Unheard.
 func unheardPartner(s *snapshot.Snapshot, primary int) string {
 	partner := acks.Partner(s.Servers, primary)
-	if partner < 0 || !s.Servers[primary].SemiSync.Blocks() || s.Election.Tally.Mode == election.MajorityOfAll {
+	if partner < 0 || !s.Servers[primary].SemiSync.Blocks() || !s.LacksThirdVote() {
 		return ""
 	}
 	if sv := &s.Servers[partner]; sv.Evidence.Down() && !sv.Evidence.Reachable() {

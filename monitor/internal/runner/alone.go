@@ -10,8 +10,10 @@ import (
 func (s servers) Alone(ctx context.Context, task planning.AloneTask, server string) error {
 	row, i := s.Store.Alone, s.Snapshot.Index(server)
 	switch task {
-	case planning.ClaimAlone, planning.SeizeAlone:
-		return row.ClaimAsSuccessor(ctx, s.Executor, i, task == planning.SeizeAlone)
+	case planning.ClaimAlone:
+		return row.ClaimAsSuccessor(ctx, s.Executor, i)
+	case planning.SeizeAlone:
+		return row.Seize(ctx, s.Executor, i)
 	case planning.GiveAlone:
 		return row.Give(ctx, s.Executor, server)
 	case planning.ConfirmAlone:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -88,6 +89,18 @@ func (s *Snapshot) Current() (*topology.Server, int) {
 func (s *Snapshot) Scene() evidence.Scene {
 	return evidence.Scene{Servers: s.Servers, Graph: s.Graph, Primary: s.Index(s.Primary.Current)}
 }
+
+// Partner is acks.Partner for the current primary: the other server of a pair, or nil and -1.
+func (s *Snapshot) Partner() (*topology.Server, int) {
+	if i := acks.Partner(s.Servers, s.Index(s.Primary.Current)); i >= 0 {
+		return &s.Servers[i], i
+	}
+	return nil, -1
+}
+
+// LacksThirdVote reports whether each side of a partition can have a primary monitor, so that one server of a pair cannot
+// outvote the other.
+func (s *Snapshot) LacksThirdVote() bool { return s.Election.Tally.Mode != election.MajorityOfAll }
 
 // Serving reports whether the current primary is writable and advertised.
 func (s *Snapshot) Serving() bool {

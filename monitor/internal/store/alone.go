@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
@@ -31,7 +30,11 @@ type AloneRow struct{ st *Store }
 
 // Applies reports whether a server may be going on alone, or may begin to.
 func (r AloneRow) Applies(s *snapshot.Snapshot) bool {
-	return r.st.Persistent() && (r.st.state.Alone.InUse() || acks.Partner(s.Servers, s.Index(s.Primary.Current)) >= 0)
+	state := &r.st.state
+	partner, _ := s.Partner()
+	setUp := func(sv topology.Server) bool { return sv.SemiSync.PrimaryOn || sv.SemiSync.ReplicaOn }
+	semiSync := state.SemiSync.Settings.PrimaryOn || slices.ContainsFunc(s.Servers, setUp)
+	return r.st.Persistent() && (state.Alone.InUse() || partner != nil && semiSync)
 }
 
 // outdated reports whether the last read, which is age old, may have missed a change of the row.
@@ -78,12 +81,12 @@ func aloneCopyIn(server string, a planning.Answer) (c evidence.AloneCopy, ok boo
 		return c, true
 	}
 	var value statetable.Alone
-	version, _, err := row.Uint("version")
-	if err != nil || json.Unmarshal([]byte(row.String("value")), &value) != nil {
-		return c, false
+	if json.Unmarshal([]byte(row.String("value")), &value) != nil {
+		value.Server = "an unknown server" // that bars every promotion until the row has been ended
 	}
+	version, _, err := row.Uint("version")
 	c.Names, c.Version = value.Server, version
-	return c, true
+	return c, err == nil
 }
 
 // Read reads the row afresh, and names the servers on which that has succeeded.
@@ -119,42 +122,71 @@ func (r AloneRow) unrivalled(s *snapshot.Snapshot, i int) error {
 	return nil
 }
 
-// ClaimAsSuccessor names the server that a failover is about to promote. forced overrides another server's claim.
-func (r AloneRow) ClaimAsSuccessor(ctx context.Context, x *executor.Executor, i int, forced bool) error {
+// ClaimAsSuccessor names the server that a failover is about to promote.
+func (r AloneRow) ClaimAsSuccessor(ctx context.Context, x *executor.Executor, i int) error {
 	quorum := r.Quorum(x.Snapshot)
-	return r.claim(ctx, x, i, forced, func(servers []string) bool { return quorum.ToLead(i, servers) })
+	targets, suffice, err := r.prepareClaim(ctx, x, i, func(servers []string) bool { return quorum.ToLead(i, servers) })
+	if err != nil {
+		return err
+	}
+	return r.claim(ctx, x, i, targets, r.st.state.Alone.Version()+1, suffice)
+}
+
+// Seize is ClaimAsSuccessor for a forced failover. It overrides another server's claim, and needs only the successor's own copy.
+func (r AloneRow) Seize(ctx context.Context, x *executor.Executor, i int) error {
+	name, targets := x.Snapshot.Servers[i].Name, r.writable(x.Snapshot, r.Read(ctx, x))
+	if !slices.Contains(targets, name) {
+		return r.notStored(name, targets)
+	}
+	return r.claim(ctx, x, i, targets, r.st.state.Alone.Version()+forcedStride, func([]string) bool { return true })
 }
 
 // ClaimAsPrimary names the primary, so that it can go on without its partner.
 func (r AloneRow) ClaimAsPrimary(ctx context.Context, x *executor.Executor, i, partner int) error {
-	quorum, name := r.Quorum(x.Snapshot), x.Snapshot.Servers[i].Name
-	return r.claim(ctx, x, i, false, func(servers []string) bool {
-		return quorum.ToPart(i, partner, servers) || r.st.state.Alone.Permits(name) && quorum.ToLead(i, servers)
+	quorum, name, state := r.Quorum(x.Snapshot), x.Snapshot.Servers[i].Name, &r.st.state
+	targets, suffice, err := r.prepareClaim(ctx, x, i, func(servers []string) bool {
+		return quorum.ToPart(i, partner, servers) || state.Alone.Permits(name) && quorum.ToLead(i, servers)
 	})
+	if err != nil {
+		return err
+	}
+	// The other copies would keep a primary that cannot write from being replaced, so it first shows that it can.
+	if own := state.Alone.Copy(name); !own.Own() && len(r.swap(ctx, x, []string{name}, own.Names, state.Alone.Version()+1)) == 0 {
+		return r.notStored(name, slices.DeleteFunc(targets, func(server string) bool { return server == name }))
+	}
+	if err = r.unrivalled(x.Snapshot, i); err != nil { // the row has been read again
+		return err
+	}
+	return r.claim(ctx, x, i, targets, state.Alone.Version()+1, suffice)
 }
 
-// claim names server i on enough servers, and in its own copy last. It also rewrites copies that name the server already,
-// so that a late statement of a monitor which was ending the row fails.
-func (r AloneRow) claim(ctx context.Context, x *executor.Executor, i int, forced bool, enough func(servers []string) bool) error {
-	s, state := x.Snapshot, &r.st.state
-	name, targets := s.Servers[i].Name, r.writable(s, r.Read(ctx, x))
-	version := state.Alone.Version() + 1
-	var yielding []string // their own copies would still permit them to go on alone
-	if forced {
-		version += forcedStride
-	} else if err := r.unrivalled(s, i); err != nil {
-		return err
-	} else {
-		yielding = state.Alone.Rivals(name)
+// prepareClaim reads the row, and returns the servers to write to. suffice adds to enough that the claim has to replace
+// the own copy of a server that yields.
+func (r AloneRow) prepareClaim(
+	ctx context.Context, x *executor.Executor, i int, enough func(servers []string) bool,
+) (targets []string, suffice func(servers []string) bool, err error) {
+	name := x.Snapshot.Servers[i].Name
+	targets = r.writable(x.Snapshot, r.Read(ctx, x))
+	if err = r.unrivalled(x.Snapshot, i); err != nil {
+		return nil, nil, err
 	}
-	suffice := func(servers []string) bool {
+	yielding := r.st.state.Alone.Rivals(name)
+	suffice = func(servers []string) bool {
 		return enough(servers) && !slices.ContainsFunc(yielding, func(rival string) bool { return !slices.Contains(servers, rival) })
 	}
 	if !suffice(targets) {
-		return r.notStored(name, targets)
+		return nil, nil, r.notStored(name, targets)
 	}
-	others := slices.DeleteFunc(targets, func(server string) bool { return server == name })
-	own := state.Alone.Copy(name)
+	return targets, suffice, nil
+}
+
+// claim names server i on the targets, and in its own copy last. It also rewrites copies that name the server already,
+// so that a late statement of a monitor which was ending the row fails.
+func (r AloneRow) claim(
+	ctx context.Context, x *executor.Executor, i int, targets []string, version uint64, suffice func(servers []string) bool,
+) error {
+	name, state := x.Snapshot.Servers[i].Name, &r.st.state
+	own, others := state.Alone.Copy(name), slices.DeleteFunc(targets, func(server string) bool { return server == name })
 	stored := append(r.swap(ctx, x, others, name, version), name)
 	if !suffice(stored) {
 		return r.notStored(name, stored)

@@ -47,10 +47,13 @@ func (s SemiSync) LostBy(p *topology.Server, session uint64) bool {
 	return s.session != session || s.boot != evidence.BootOf(p)
 }
 
+// PredatesPromotionOf reports whether the primary has not been seen with semi-sync on since it was promoted.
+func (s SemiSync) PredatesPromotionOf(p *topology.Server) bool { return s.server != p.Name }
+
 // Suspended reports whether a monitor has left semi-sync off on the primary for lack of replicas. Either the row "alone" permits
 // that, or the policy does and the recorded settings are still those of the primary that a failover has replaced.
 func (s *State) Suspended(p *topology.Server, policy *operation.Policy) bool {
-	byPolicy := policy.NoAcknowledger == operation.NoAcknowledgerAsync && s.SemiSync.server != p.Name
+	byPolicy := policy.NoAcknowledger == operation.NoAcknowledgerAsync && s.SemiSync.PredatesPromotionOf(p)
 	return s.lacksSemiSync(p) && !policy.LeaveSemiSync && (byPolicy || s.Alone.Permits(p.Name))
 }
 

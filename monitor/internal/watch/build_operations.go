@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/failover"
 	"github.com/lockstep-ha/lockstep/monitor/internal/runner"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -23,8 +22,8 @@ func (b *Builder) operationsView(s *snapshot.Snapshot) view.OperationsView {
 		Rejected:   map[string]string{},
 		Rebuilding: rebuildViews(b.Store.Rebuilds.OfMembers(), b.Runner, b.Env.Clock.Wall()),
 		Blocked:    failover.Gate{Cooldown: b.Failover.Gate(s, s.Now).Cooldown}.Reason(), Failed: b.Failover.Verdict().Failed}
-	if partner := acks.Partner(s.Servers, s.Index(s.Primary.Current)); partner >= 0 {
-		v.Partner, v.NotAlone = s.Servers[partner].Name, b.Planner.WhyNotAlone(s)
+	if partner, _ := s.Partner(); partner != nil {
+		v.Partner, v.NotAlone = partner.Name, b.Planner.WhyNotAlone(s)
 	}
 	if state := b.Store.State(); state.Paused {
 		v.Pause = b.TermsView(state.PauseTerms)
