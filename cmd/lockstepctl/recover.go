@@ -125,10 +125,13 @@ func (f *recoverFlags) ask(a *app, cmd *cobra.Command, plan recovery.Plan) error
 	if err := a.canAsk(cmd); err != nil {
 		return err
 	}
-	switch len(plan.Silent) {
-	case 0:
+	switch {
+	case len(plan.Silent) == 0:
 		return a.confirm(cmd.Context(), "Make "+clean(plan.Server)+" the primary?")
-	case 1:
+	case plan.Waiting:
+		return a.confirm(cmd.Context(),
+			"Have you made sure that "+clean(plan.Silent[0])+" is down, and has not been promoted since the commits began to wait?")
+	case len(plan.Silent) == 1:
 		return a.confirm(cmd.Context(), "Have you made sure that "+clean(plan.Silent[0])+" is down, and not only cut off?")
 	}
 	return a.confirm(cmd.Context(), "Have you made sure that these servers are down, and not only cut off: "+clean(strings.Join(plan.Silent, ", "))+"?")

@@ -36,8 +36,9 @@ func TestWaitingPrimaryNeedsNoForce(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, p.Done)
 	require.Empty(t, p.Losses)
-	require.Len(t, p.Unknowns, 1)
-	require.Contains(t, p.Unknowns[0], "whether s2 is down")
+	require.True(t, p.Waiting)
+	require.Equal(t, "whether s2 is down or only cut off", p.Unknowns[0])
+	require.Contains(t, p.Unknowns[1], "whether s2 has been promoted")
 	require.Contains(t, p.Next, "lockstepctl server add s2 --address s2:3306")
 }
 

@@ -25,6 +25,8 @@ type Plan struct {
 	Server string `json:"server"`
 	// Done is true if an earlier command has left nothing to do.
 	Done bool `json:"already_done"`
+	// Waiting is true if the server is the writable primary of a pair, and its commits wait for the only silent server.
+	Waiting bool `json:"commits_wait,omitempty"`
 	// Position is what the server has applied, and Backlog counts the transactions that it has only received.
 	Position string `json:"position"`
 	Backlog  uint64 `json:"backlog"`
@@ -254,10 +256,12 @@ func (p *Plan) dropped(v Sight, s *Server) []topology.Replication {
 
 // describe fills in what the operator is told.
 func (p *planner) describe() {
+	p.Waiting = len(p.Silent) == 1 && p.waitsForPartner()
 	switch silent := strings.Join(p.Silent, ", "); {
-	case len(p.Silent) == 1 && p.waitsForPartner():
-		p.Unknowns = append(p.Unknowns, "whether "+silent+" is down or only cut off; if it was cut off, it may have become the primary, "+
-			"and the commits that it has confirmed since are lost")
+	case p.Waiting:
+		p.Unknowns = append(p.Unknowns, "whether "+silent+" is down or only cut off",
+			"whether "+silent+" has been promoted since the commits began to wait, as the log of a monitor on its side would show; "+
+				"if so, the commits that it has confirmed since are lost, even if it is down now")
 	case len(p.Silent) == 1:
 		p.Unknowns = append(p.Unknowns, "whether "+silent+" is down or only cut off; if it runs, it may be a primary that takes writes",
 			"which commits only "+silent+" has; those are lost, even if clients saw them succeed")
