@@ -36,8 +36,11 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 		err = run.checkAccess(ctx)
 	case !f.dryRun && f.wait && run.started && err == nil:
 		vacating.AwaitReplica(ctx, time.Until(deadline))
-		if run.paired {
-			run.release(ctx, vacating, time.Until(deadline))
+		if !run.paired {
+			break
+		}
+		if reply := run.release(ctx, vacating, time.Until(deadline)); reply.Text != "" {
+			vacating.Report(reply.Text)
 		}
 	case needless != "" && run.paired && run.primary != command.From:
 		reply := run.release(ctx, vacating, time.Until(deadline)/2)
