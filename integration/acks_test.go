@@ -61,7 +61,7 @@ func mysqlNobodyAcknowledges(t *testing.T, c *testdb.Cluster) {
 // TestMySQLRejoinWhileCommitsWait has a replica joined that has what the primary has yet to commit: it had
 // received that and not acknowledged it.
 //
-// Unprepared: a pair with semi-sync, which prepare does not set up.
+// Unprepared: a pair whose semi-sync was set up by hand.
 func TestMySQLRejoinWhileCommitsWait(t *testing.T) {
 	t.Parallel()
 	needMySQL(t)

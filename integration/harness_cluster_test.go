@@ -28,7 +28,7 @@ import (
 )
 
 // prepared starts a cluster as users have it after lockstepctl init and prepare. A server that restarts reads its
-// drop-in. Like every pair that prepare sets up, two servers replicate asynchronously.
+// drop-in.
 func prepared(t testing.TB, n int) *testdb.Cluster {
 	t.Helper()
 	return preparedWith(t, n, testdb.Options{})
@@ -42,6 +42,12 @@ func preparedMySQL(t testing.TB, n int) *testdb.Cluster {
 
 // preparedWith is prepared for servers with further options. The functions change the options of single servers.
 func preparedWith(t testing.TB, n int, options testdb.Options, each ...func(i int, o *testdb.Options)) *testdb.Cluster {
+	t.Helper()
+	return preparedAs(t, n, prepare.Options{}, options, each...)
+}
+
+// preparedAs is preparedWith for other flags of prepare.
+func preparedAs(t testing.TB, n int, flags prepare.Options, options testdb.Options, each ...func(int, *testdb.Options)) *testdb.Cluster {
 	t.Helper()
 	t.Log("starting a prepared cluster")
 	const admin, password = "preparer", "preparer-secret"
@@ -70,7 +76,8 @@ func preparedWith(t testing.TB, n int, options testdb.Options, each ...func(i in
 	require.NoError(t, err)
 	facts, err := servers.Gather(t.Context())
 	require.NoError(t, err)
-	plan, err := prepare.NewPlan(cfg, facts, prepare.Options{AccountHosts: []string{"%"}})
+	flags.AccountHosts = []string{"%"}
+	plan, err := prepare.NewPlan(cfg, facts, flags)
 	require.NoError(t, err)
 	require.Empty(t, plan.Manual)
 	require.NoError(t, servers.Apply(t.Context(), facts, plan, func(prepare.Step) {}))

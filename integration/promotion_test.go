@@ -83,7 +83,7 @@ func sharedFilter(t *testing.T, beforeStart bool) {
 	failOverTo(t, c, m, w, 1)
 }
 
-// Unprepared: a pair with semi-sync, which prepare does not set up.
+// Unprepared: a pair whose semi-sync was set up by hand.
 func TestTwoServersGoAsynchronousAndBack(t *testing.T) {
 	t.Parallel()
 	c := semiSync(t, 2)

@@ -436,13 +436,14 @@ func TestRebuildAndFailover(t *testing.T) {
 // TestRebuildOfTheOnlyReplica: the primary waits for an acknowledgement that nobody can
 // give, and a copy of it would wait for that too, until a person turns semi-sync off.
 //
-// Unprepared: a pair with semi-sync, which prepare does not set up.
+// Unprepared: a pair whose semi-sync was set up by hand.
 func TestRebuildOfTheOnlyReplica(t *testing.T) {
 	t.Parallel() // most of it is waiting
 	c := rebuiltUnprepared(t, 2, testdb.SemiSyncArgs()...)
 	require.NoError(t, c.EnableSemiSync(t.Context()))
 	x := newSite(t, c)
-	m := leader(t, configOf(c, operating, x.rebuilding, quorum(election.MajorityOfRunning)))
+	waiting := func(c *monitor.Config) { c.Policy.NoAcknowledger = operation.NoAcknowledgerWait }
+	m := leader(t, configOf(c, operating, x.rebuilding, quorum(election.MajorityOfRunning), waiting))
 	s1, s2 := c.Servers[0], c.Servers[1]
 	accepted(t, m, monitor.Command{Action: monitor.ActMaintenance, Server: "s2", Value: "on"}) // it is not joined before all is done
 	s2.MustExec(t, "STOP SLAVE", "RESET SLAVE ALL")

@@ -121,13 +121,15 @@ func TestPrimaryReturnsWithLess(t *testing.T) {
 // TestWriteProbeWithoutReplica: after a failover nobody is left to acknowledge what the new primary
 // writes. That is no reason to give it up: the former one is joined to it when it is back.
 //
-// Unprepared: a pair with semi-sync, which prepare does not set up.
+// Unprepared: a pair whose semi-sync was set up by hand.
 func TestWriteProbeWithoutReplica(t *testing.T) {
 	t.Parallel()
 	c := semiSync(t, 2)
 	c.Primary().MustExec(t, "CREATE DATABASE lockstep", "CREATE TABLE lockstep.heartbeat (id INT PRIMARY KEY, at DATETIME(6))")
 	require.NoError(t, c.WaitSync(t.Context()))
-	m := leader(t, configOf(c, operating, slower, quorum(election.MajorityOfRunning), policy(func(p *operation.Policy) { p.WriteProbe = "lockstep.heartbeat" })))
+	m := leader(t, configOf(c, operating, slower, quorum(election.MajorityOfRunning), policy(func(p *operation.Policy) {
+		p.WriteProbe, p.NoAcknowledger = "lockstep.heartbeat", operation.NoAcknowledgerWait
+	})))
 	require.NoError(t, c.Servers[0].Kill())
 	until(t, m, 20*time.Second, "s2 is the primary", offers("s2"))
 	until(t, m, 20*time.Second, "nobody acknowledges", hasFault("commits_wait", "s2"))
