@@ -96,7 +96,8 @@ func (c Cluster) settings(o Options) draft.Table {
 	}
 	if len(c.Servers)+len(c.Unreachable) == 2 {
 		t.Add("quorum", draft.String(config.QuorumMajorityOfRunning), "One of two servers is no majority, so count only those that answer. "+
-			"If the network between the two splits, both can become primary; with the semi-sync of lockstepctl prepare, only one confirms commits.")
+			"If the network between the two splits, both can become primary; "+
+			"with the semi-sync of lockstepctl prepare, only one confirms commits.")
 	}
 	if needed, _ := c.crossSite(); needed {
 		t.Add("cross_site_semi_sync", on, "Only replicas outside the primary's site acknowledge, so that the loss of any one site loses no commit.")

@@ -104,7 +104,8 @@ func (p *planner) chooseAsync() {
 	chosen := last.Chosen && !p.options.EndAsync && !lossless
 	if p.options.Async && p.partner != nil && p.cfg.Operations.Schema() != "" && !p.cfg.Operations.LeaveSemiSync && !p.besideMaxScale() {
 		if p.alone() != "" {
-			p.manual("--async has no effect while %s confirms commits alone. Let the replica catch up, so that lockstepd ends that.", p.alone())
+			p.manual("--async has no effect while %s confirms commits alone. Let the replica catch up, so that lockstepd ends that.",
+				p.alone())
 			return
 		}
 		p.endsSemiSync = lossless && p.recordedSemiSync().On // otherwise another tool has set it up
@@ -180,9 +181,10 @@ func (s *session) readMonitors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	user := sqlquote.OneLine(cfg.ServerAt(s.facts.Address).User)
 	holds := func(lock string) string { return "(IS_USED_LOCK(" + sqlquote.OneLine(lock) + ")<=>ID)" }
 	found, err := s.row(ctx, "SELECT MAX("+presence.IgnoresAlone(table.Marker)+") AS older, MAX("+holds(cfg.ServerLock)+" AND NOT "+
-		holds(table.Marker)+") AS other FROM information_schema.PROCESSLIST WHERE USER="+sqlquote.OneLine(cfg.ServerAt(s.facts.Address).User))
+		holds(table.Marker)+") AS other FROM information_schema.PROCESSLIST WHERE USER="+user)
 	if inspect.Forbidden(err) {
 		return nil
 	}

@@ -70,7 +70,8 @@ func TestPair(t *testing.T) {
 		change     func(*scene)
 		has, lacks string
 	}{
-		"two votes": {func(c *scene) { c.pair() }, "recover PRIMARY.*" + dropIn + ".*" + on + ".*until 1 semi", "commits hang|'asynchronous"},
+		"two votes": {func(c *scene) { c.pair() },
+			"recover PRIMARY.*" + dropIn + ".*" + on + ".*until 1 semi", "commits hang|'asynchronous"},
 		"MySQL": {func(c *scene) { c.pair().mySQL("8.4.0") },
 			"semisync_source.so.*relay_log_recovery = ON.*s1> SET GLOBAL rpl_semi_sync_source_enabled=ON", "left as it is"},
 		"a witness":        {func(c *scene) { c.witnessS3() }, "go on alone.*" + on, "recover|s3> [^\n]*" + touched},
@@ -81,7 +82,8 @@ func TestPair(t *testing.T) {
 			func(c *scene) {
 				s := &c.delayedS3().s[2]
 				s.Acknowledges, s.SemiSync.ReplicaOn, s.Variables["rpl_semi_sync_slave_enabled"] = true, true, "ON"
-				s.Replication[0].UsesGTID, s.ReplicaStatus = true, &sqlrows.Table{Columns: []string{"Connect_Retry"}, Rows: [][]*string{{new("1")}}}
+				s.Replication[0].UsesGTID = true
+				s.ReplicaStatus = &sqlrows.Table{Columns: []string{"Connect_Retry"}, Rows: [][]*string{{new("1")}}}
 			},
 			"s3> SET GLOBAL rpl_semi_sync_slave_enabled=OFF.*s3> START SLAVE '';.*" + on, "left as it is"},
 		"commits rely on a delayed replica": {
@@ -91,12 +93,14 @@ func TestPair(t *testing.T) {
 		"wait": {func(c *scene) { c.pair().cfg.Operations.NoAcknowledger = operation.NoAcknowledgerWait },
 			"commits wait whenever the other server is down.*" + on, "Writes continue"},
 
-		"older monitor":              {func(c *scene) { c.pair().s[1].OlderMonitor = true }, `"manual":\["[^"]*earlier release[^"]*Upgrade`, touched},
+		"older monitor": {func(c *scene) { c.pair().s[1].OlderMonitor = true },
+			`"manual":\["[^"]*earlier release[^"]*Upgrade`, touched},
 		"older monitor, once set up": {func(c *scene) { c.pair().lossless().s[1].OlderMonitor = true }, dropIn, "earlier release"},
 		"trusted_lock_users":         {func(c *scene) { c.pair().cfg.TrustedLockUsers = []string{"maxscale"} }, "Stop MaxScale", touched},
 		"foreign holder":             {func(c *scene) { c.pair().s[0].ForeignHolder = true }, "Stop MaxScale", touched},
-		"no state table":             {func(c *scene) { c.pair().cfg.Operations.StateSchema = config.NoStateSchema }, "Set state_schema", touched},
-		"maintenance":                {func(c *scene) { c.pair().s[1].Maintenance = true }, "s2 is in maintenance. Without", touched},
+		"no state table": {func(c *scene) { c.pair().cfg.Operations.StateSchema = config.NoStateSchema },
+			"Set state_schema", touched},
+		"maintenance": {func(c *scene) { c.pair().s[1].Maintenance = true }, "s2 is in maintenance. Without", touched},
 		"the same site": {
 			func(c *scene) {
 				for i := range c.witnessS3().crossSite().s {
@@ -105,25 +109,33 @@ func TestPair(t *testing.T) {
 			},
 			"in the site of s1", touched},
 
-		"alone":                 {func(c *scene) { c.pair().suspended() }, dropIn + ".*s1 confirms commits alone", on + "|'semi-sync'|A commit waits u"},
+		"alone": {func(c *scene) { c.pair().suspended() },
+			dropIn + ".*s1 confirms commits alone", on + "|'semi-sync'|A commit waits u"},
 		"alone, in maintenance": {func(c *scene) { c.pair().suspended().s[1].Maintenance = true }, dropIn, on + "|'semi-sync'"},
-		"TLS without a monitor": {func(c *scene) { c.needsTLS().lossless().pair() }, "lacks the replication_tls.*unless lockstepd", "s2> CHANGE"},
+		"TLS without a monitor": {func(c *scene) { c.needsTLS().lossless().pair() },
+			"lacks the replication_tls.*unless lockstepd", "s2> CHANGE"},
 		"TLS": {func(c *scene) { c.needsTLS().lossless().pair().s[0].Monitored = true },
-			`Commits wait while s2 reconnects.*s2> STOP SLAVE '' IO_THREAD;\ns2> -- wait until it has applied.*MASTER_SSL=1`, "until 2 semi"},
+			`Commits wait while s2 reconnects.*s2> STOP SLAVE '' IO_THREAD;\ns2> -- wait until it has applied.*MASTER_SSL=1`,
+			"until 2 semi"},
 		"lossless without GTIDs": {func(c *scene) { c.pair().lossless().s[1].Replication[0].UsesGTID = false }, "left alone", "s2> CHANGE"},
 
-		"--async":             {func(c *scene) { c.pair().options.Async = true }, "--async=false.*s2> [^\n]*" + remember + ".*s1> [^\n]*" + remember, touched},
-		"--async of three":    {func(c *scene) { c.options.Async = true }, "left as it is", remember},
-		"--async by MaxScale": {func(c *scene) { c.pair().lossless().options.Async, c.cfg.Passive = true, true }, "as it is", remember + "|" + off},
+		"--async": {func(c *scene) { c.pair().options.Async = true },
+			"--async=false.*s2> [^\n]*" + remember + ".*s1> [^\n]*" + remember, touched},
+		"--async of three": {func(c *scene) { c.options.Async = true }, "left as it is", remember},
+		"--async by MaxScale": {func(c *scene) { c.pair().lossless().options.Async, c.cfg.Passive = true, true },
+			"as it is", remember + "|" + off},
 		"remembered":          {func(c *scene) { c.pair().remembersAsync() }, "--async=false", touched + "|'asynchronous"},
 		"remembered by three": {func(c *scene) { c.remembersAsync() }, "--async=false", touched},
-		"--async=false":       {func(c *scene) { c.pair().remembersAsync().options.EndAsync = true }, `'asynchronous 7', 'false',.*` + on, "stays"},
-		"turned on by hand":   {func(c *scene) { c.pair().remembersAsync().lossless() }, dropIn + `.*'asynchronous 7', 'false'`, off},
+		"--async=false": {func(c *scene) { c.pair().remembersAsync().options.EndAsync = true },
+			`'asynchronous 7', 'false',.*` + on, "stays"},
+		"turned on by hand": {func(c *scene) { c.pair().remembersAsync().lossless() }, dropIn + `.*'asynchronous 7', 'false'`, off},
 		"the way out": {func(c *scene) { c.pair().lossless().options.Async = true },
 			"no longer wait.*" + remember + ".*" + off + `.*"on":false[^\n]*, 5,`, dropIn},
 		"the way out, interrupted": {func(c *scene) { c.pair().remembersAsync().suspended().s[0].Alone.Server = "" }, `"on":false`, on},
-		"no way out while alone":   {func(c *scene) { c.pair().suspended().options.Async = true }, "no effect while s1", remember + "|'semi-sync'"},
-		"another tool's semi-sync": {func(c *scene) { c.pair().lossless().options.Async, c.s[0].Recorded.Value = true, "" }, "as it is", off},
+		"no way out while alone": {func(c *scene) { c.pair().suspended().options.Async = true },
+			"no effect while s1", remember + "|'semi-sync'"},
+		"another tool's semi-sync": {func(c *scene) { c.pair().lossless().options.Async, c.s[0].Recorded.Value = true, "" },
+			"as it is", off},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := stock()

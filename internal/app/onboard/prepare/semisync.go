@@ -114,8 +114,8 @@ func (p *planner) primaryWrites() {
 				"If not, turn semi-sync on yourself: docs/special/prepare.md.", s.Name, s.Replication[0].Address())
 		}
 	case weak && p.partner != nil && p.alone() != "":
-		p.note("%s confirms commits alone for now. lockstepd turns semi-sync on again once the other server is in service and has caught up.",
-			p.alone())
+		p.note("%s confirms commits alone for now. lockstepd turns semi-sync on again once the other server is in service "+
+			"and has caught up.", p.alone())
 	case weak && p.partner != nil && p.partner.Maintenance: // no trial commit could be acknowledged
 	case weak:
 		p.enableSemiSync()
