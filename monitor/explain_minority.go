@@ -15,7 +15,8 @@ import (
 // tooFew is the fault of a monitor that reaches fewer servers than a majority takes.
 func (p *parts) tooFew(s *snapshot.Snapshot) []FaultView {
 	t := s.Election.Tally
-	if t.Mode != election.MajorityOfAll || t.Running >= t.Needed {
+	seesNone := t.Mode == election.MajorityOfRunning && t.Running+t.Full == 0
+	if !seesNone && (t.Mode != election.MajorityOfAll || t.Running >= t.Needed) {
 		return nil
 	}
 	var silent, running []string

@@ -74,6 +74,9 @@ func onlyReceivedBy(c Cluster, target string) string {
 		if j == i || !s.Up() || evidence.TaintOf(&s, nil).Has(evidence.Duplicate|evidence.Incomplete) || l == nil || (l.SQL != "Yes" && l.SQLErrno != 0) {
 			continue // it will never apply it
 		}
+		if c.leavesOut(j) {
+			continue // a pair does not wait for its delayed replica
+		}
 		if hasApplied(s, link.Received) {
 			return ""
 		}
