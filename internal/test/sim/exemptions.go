@@ -84,6 +84,13 @@ var (
 	n1Interrupted = exempt("N1", "no-state-table", 0, 1.75)
 )
 
+// pairCeilings replace those of installed clusters in the sweeps of pairLayouts.
+var pairCeilings = map[exemption]float64{
+	p4NoAcknowledger: 0, l1NoAcknowledger: 0, // the row "alone" takes their place
+	p4Unmanaged:  3,   // an operator who opens any server hits the restarted primary more often
+	l1BinlogLoss: 7.5, // a delayed replica receives waiting commits, and cannot be promoted when a crash has removed them
+}
+
 // excuse records that the run needs an exemption.
 func (k *checker) excuse(e exemption) {
 	if k.c.stats.Exempt[e.String()] == 0 {

@@ -220,6 +220,54 @@ func TestPlannedWorkOnAPairKeepsWritesGoing(t *testing.T) {
 	})
 }
 
+func TestPrimaryOfAPairIsReplaced(t *testing.T) {
+	t.Parallel()
+	suite.Extended(t)
+	eachPair(t, "in a crash loop", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+		c.crashes(s1, 8)
+		s1.crash("crash")
+		c.pass(time.Minute)
+		c.requireAlone(t, s2)
+	})
+	eachPair(t, "beside a backup on the third vote", thirdVotes, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+		c.backUp(c.servers[2], time.Hour)
+		c.pass(30 * time.Second)
+		s1.crash("crash")
+		c.pass(time.Minute)
+		c.requireAlone(t, s2)
+	})
+	// A primary that cannot write its own copy of the row must not bar its successor with the other copies.
+	for _, lead := range []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 2500 * time.Millisecond, 4 * time.Second} {
+		name := fmt.Sprintf("when its storage stalls %v after the link has failed", lead)
+		eachPair(t, name, []string{"pair", "witness"}, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+			c.net.part(s1.name, s2.name, c.w.now+10*time.Second)
+			c.pass(lead)
+			wentAlone := s1.named() == s1.name
+			s1.hang(c.w.now + time.Hour)
+			if c.pass(time.Minute); wentAlone {
+				require.False(t, s2.writes())
+				require.Nil(t, c.w.failed)
+			} else {
+				c.requireAlone(t, s2)
+			}
+		})
+	}
+}
+
+// An asynchronous pair never uses the row, so its failover does not depend on reading it.
+func TestAsynchronousPairFailsOverWithoutAccessToTheStateTable(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { ofThoseRunning(o); o.Servers = 2 })
+	for _, s := range c.servers {
+		s.deniesState = true
+	}
+	c.replaceMonitors()
+	c.rest()
+	c.servers[0].crash("crash")
+	c.rest()
+	c.offered(t, c.servers[1], "after the failover")
+}
+
 func TestForcedFailoverOverridesTheRow(t *testing.T) {
 	t.Parallel()
 	eachPair(t, "forced", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {

@@ -208,6 +208,8 @@ type server struct {
 	rng        *rand.Rand
 	// maxConnections is "" until a monitor sets it.
 	maxConnections string
+	// deniesState is set if the monitors' account has no privileges on the state table.
+	deniesState bool
 	// duplicateKey stops its SQL thread at the next transaction. Only a Drill sets it.
 	duplicateKey bool
 }

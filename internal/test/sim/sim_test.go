@@ -107,6 +107,14 @@ func sweep(t *testing.T, seeds int, layout string) {
 		runs      atomic.Uint64
 		wg        sync.WaitGroup
 	)
+	if layout != "" {
+		installed.ceiling = func(e exemption) float64 {
+			if ceiling, own := pairCeilings[e]; own {
+				return ceiling
+			}
+			return e.installed
+		}
+	}
 	began := time.Now()
 	for range runtime.GOMAXPROCS(0) {
 		wg.Go(func() {
