@@ -58,7 +58,7 @@ func TestOperations(t *testing.T) {
 	require.Equal(t, Operations{
 		ReplicationUser: "repl", ReplicationPassword: "hunter2", ReplicationTLS: true,
 		AutoFailover: true, AutoRejoin: true, EnforceReadOnly: true, EnforceWritable: true,
-		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, NoAcknowledger: "wait", RelayLog: "proceed", FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
+		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, RelayLog: "proceed", FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
 		FailoverBlock: -1, MaxLoss: -1, LeaveEvents: true, LeaveSemiSync: true,
 		PromotionSQL: []string{"SET GLOBAL a=1", "SELECT '#;''\\'' /* -- ' */, \"-- \", `\\`; SELECT 5--2"}, DemotionSQL: []string{"DO 1"},
 		FenceCommand: []string{fence, "-p", "from env", ""}, FenceOnLostMajority: true, StateSchema: "a$1_", WriteProbe: "A.0$",
@@ -84,7 +84,7 @@ func TestOperationsThatAreNone(t *testing.T) {
 	f, err := Parse("x.toml", []byte(in(`replication_user = ""`, `dead_primary_delay = "0s"`, `fence_command = []`, `rebuild_command = []`, `rebuild_user = ""`, `promotion_sql_file = ""`,
 		`state_schema = ""`, `write_probe = ""`, `relay_log = "abort"`)), nil)
 	require.NoError(t, err)
-	require.Equal(t, Operations{NoAcknowledger: "wait", RelayLog: "abort", FailoverTimeout: 90 * time.Second, SwitchoverTimeout: 10 * time.Second,
+	require.Equal(t, Operations{RelayLog: "abort", FailoverTimeout: 90 * time.Second, SwitchoverTimeout: 10 * time.Second,
 		FailoverBlock: time.Hour, MaxLoss: time.Minute, HealInterval: time.Hour, RebuildTimeout: 12 * time.Hour, StateSchema: "-"},
 		f.Clusters[0].Operations)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -16,9 +17,10 @@ const (
 )
 
 // prepareLike is the prepare command that keeps the operator's choices of semi-sync and flushing on a source.
-func prepareLike(source *topology.Server) string {
+// A pair's choice of --async is stored on its servers, and the flag would make that choice.
+func prepareLike(s *snapshot.Snapshot, source *topology.Server) string {
 	command := prepareCommand
-	if !source.SemiSync.Waits() {
+	if !source.SemiSync.Waits() && acks.Partner(s.Servers, s.Index(source.Name)) < 0 {
 		command += " --async"
 	}
 	if !source.Durability.KeepsCommits() {
@@ -47,7 +49,7 @@ func (c *Settings) reportChannels(e *env.Env, s *snapshot.Snapshot, primary int,
 		}
 		link := topology.LinkTo(s.Servers, s.Graph, l.Source, l.Replica)
 		if lacks := attach.CompareTLS(link, e.Policy.ReplicationTLS, e.Policy.ReplicationTLSOptions[sv.Name]); len(lacks) > 0 {
-			r.fault(codeReplicationTLS, sv.Name, sv.Name+" replicates "+without(link, lacks), prepareLike(top))
+			r.fault(codeReplicationTLS, sv.Name, sv.Name+" replicates "+without(link, lacks), prepareLike(s, top))
 		}
 		if l.Source == primary {
 			noteLogin(sv.Name, link, e.Policy.ReplicationUser, top.PrivateAddress, r)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
@@ -40,11 +41,11 @@ func pluginRemedy(e *env.Env, s *snapshot.Snapshot, primary int, sv *topology.Se
 	p := &s.Servers[primary]
 	switch enough, _ := semiSyncReplicas(e, s, primary); {
 	case enough && p.SemiSync.Waits():
-		return "run this command, and install the drop-ins as it says: " + prepareLike(p) + " --drop-ins DIR"
+		return "run this command, and install the drop-ins as it says: " + prepareLike(s, p) + " --drop-ins DIR"
 	case sv.SemiSync.ReplicaOn || e.Policy.Acknowledgers(s.Servers).Bars(p, sv):
-		return prepareLike(p) + ", and keep the present drop-ins"
+		return prepareLike(s, p) + ", and keep the present drop-ins"
 	}
-	return prepareLike(p) + ", and keep the present drop-ins; then turn rpl_semi_sync_replica_enabled (or _slave_enabled) on for " +
+	return prepareLike(s, p) + ", and keep the present drop-ins; then turn rpl_semi_sync_replica_enabled (or _slave_enabled) on for " +
 		sv.Name + ", in its my.cnf too, and restart its IO thread"
 }
 
@@ -81,7 +82,7 @@ func reportAsynchronous(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 	p := &s.Servers[primary]
 	enough, setUp := semiSyncReplicas(e, s, primary)
 	explained := slices.ContainsFunc(r.Faults, func(f snapshot.Fault) bool {
-		return f.Code == "semi_sync_suspended" || f.Code == "semi_sync_lost"
+		return f.Code == evidence.CodeSuspended || f.Code == "semi_sync_lost"
 	})
 	if !enough || explained || s.MayBeAsync {
 		return
