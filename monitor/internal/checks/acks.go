@@ -141,13 +141,18 @@ func (a *Acks) Stuck(server string) bool { return a.server == server && a.stuck 
 // report adds a fault if commits hang although replicas are connected, as after RESET MASTER or on a path that
 // drops large packets. It removes the fault that no replica is connected if the primary counts some: this
 // monitor may merely be cut off from them.
-func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
+func (a *Acks) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || (a.queries.waiting() && !a.answered)
 	noReplica := func(f snapshot.Fault) bool { return f.Code == topology.CodeCommitsWait }
 	if a.hasClients() && !a.recount.none {
 		r.Faults = slices.DeleteFunc(r.Faults, noReplica)
 	}
 	if !a.stuck || a.transferring || r.Transient || slices.ContainsFunc(r.Faults, noReplica) {
+		return
+	}
+	if r.Supply.Unheard != "" { // the primary still counts its connection
+		r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement"+whyNotAlone(r),
+			r.Supply.Remedy(s.Servers, s.Index(a.server)))
 		return
 	}
 	text := "receive none, although semi-sync replicas are connected to it"
@@ -163,7 +168,7 @@ func (a *Acks) report(e *env.Env, _ *snapshot.Snapshot, r *Report) {
 		remedy += "; with write_probe the monitor replaces such a primary automatically"
 	}
 	r.Supply = acks.Supply{}
-	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text, remedy)
+	r.fault(topology.CodeCommitsWait, a.server, "commits on "+a.server+" wait for an acknowledgement and "+text+whyNotAlone(r), remedy)
 }
 
 // ackStatus is the primary's answer to acksStatement, and whether each replica acknowledges.

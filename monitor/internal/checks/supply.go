@@ -32,12 +32,7 @@ func (u *supply) report(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 	r.Supply.Unheard = unheardPartner(s, primary)
 	for i, f := range r.Faults {
 		if f.Code == topology.CodeCommitsWait {
-			if r.Supply.Unheard != "" {
-				f.Text += "; " + r.Supply.Unheard + " does not answer, and may be the primary now"
-			} else if r.NotAlone != "" {
-				f.Text += "; it cannot go on alone, because " + r.NotAlone
-			}
-			r.Faults[i] = snapshot.Fault{Code: topology.CodeCommitsWait, Server: f.Server, Text: f.Text,
+			r.Faults[i] = snapshot.Fault{Code: topology.CodeCommitsWait, Server: f.Server, Text: f.Text + whyNotAlone(r),
 				Remedy: cmp.Or(r.Supply.Remedy(s.Servers, primary), f.Remedy)}
 		}
 	}
@@ -65,6 +60,17 @@ func unheardPartner(s *snapshot.Snapshot, primary int) string {
 	}
 	if sv := &s.Servers[partner]; sv.Evidence.Down() && !sv.Evidence.Reachable() {
 		return sv.Name
+	}
+	return ""
+}
+
+// whyNotAlone ends the text of the fault commits_wait in a pair; "" in any other cluster.
+func whyNotAlone(r *Report) string {
+	switch {
+	case r.Supply.Unheard != "":
+		return "; " + r.Supply.Unheard + " does not answer, and may be the primary now"
+	case r.NotAlone != "":
+		return "; it cannot go on alone, because " + r.NotAlone
 	}
 	return ""
 }
