@@ -31,7 +31,7 @@ var aloneMutants = []mutant{
 		{aloneRules, "j < 0 || !f.yields(j, i) {", "j < 0 {"},
 	}},
 	{"alone: semi-sync goes off only once the row is stored", test{sim, "TestPairWithoutAThirdVote"}, []edit{
-		{"monitor/internal/act/alone.go", "err := l.store.Alone.ClaimAsPrimary(ctx, x, i, partner)", "var err error"},
+		{"monitor/internal/act/alone.go", "err := l.store.Alone.ClaimAsPrimary(ctx, x, i, partner)", "var err error; _ = i"},
 	}},
 	{"alone: the side that has confirmed wins after a partition", test{sim, "TestPairWithoutAThirdVote"}, []edit{
 		{"monitor/internal/advertise/choose.go", "\tc = m.preferAlone(s, c)\n", ""},
