@@ -45,6 +45,7 @@ var (
 		(*addition).endIfReplicating,
 		(*addition).begin,
 		(*addition).endIfNoSourceIsNeeded,
+		(*addition).awaitFence,
 		(*addition).setUpReplica,
 		(*addition).previewReplica,
 		(*addition).listReplica,

@@ -2,8 +2,11 @@ package serverlist
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -28,6 +31,36 @@ func (a *addition) endIfNoSourceIsNeeded(context.Context) error {
 	witness := a.wasVoter() && a.was.Promotion == string(topology.MustNot) && a.answered(name)
 	if primary || witness {
 		a.endAsMember()
+	}
+	return nil
+}
+
+// fenceIntervals is how long the monitors get to end the replication of a lost server that has just returned.
+const fenceIntervals = 15
+
+// awaitFence keeps that from outdating the plan of the set-up, which also deals with a server that still replicates or does not answer.
+func (a *addition) awaitFence(ctx context.Context) error {
+	lost, found := a.List.Value.LostAs(a.member)
+	if !found || lost.Address != a.member.Address || a.DryRun {
+		return nil
+	}
+	lost.Added = true
+	cfg := a.Cluster().WithList(members.List{Version: 1, Servers: []members.Member{lost}})
+	for range fenceIntervals {
+		var s inspect.Server
+		err := a.with(ctx, cfg.Servers[0], func(ctx context.Context, conn *inspect.Conn) (err error) {
+			s, err = conn.Read(ctx, topology.Settings{Name: lost.Name})
+			return err
+		})
+		if err != nil || len(s.Replication) == 0 {
+			break
+		}
+		a.Report.Progress("waiting until the monitors have ended the former replication of " + lost.Name)
+		select {
+		case <-ctx.Done():
+			return errors.New("interrupted")
+		case <-time.After(cfg.Interval):
+		}
 	}
 	return nil
 }
