@@ -70,8 +70,9 @@ func TestSwitchoverFromReleasesThePrimaryOfAPair(t *testing.T) {
 
 	s = pair(moved(3, operation.Done))
 	require.Equal(t, exitOK, s.ctl(t, "switchover s2 --from s1").code)
-	require.Equal(t, []monitor.Command{{Action: monitor.ActSwitchover, Server: "s2", From: "s1"}, {Action: monitor.ActSwitchover, From: "s1"}},
-		s.sent())
+	require.Equal(t, []monitor.Command{
+		{Action: monitor.ActSwitchover, Server: "s2", From: "s1"}, {Action: monitor.ActSwitchover, From: "s1"},
+	}, s.sent())
 }
 
 func TestSwitchoverFromDryRunOnAReplicaChecksTheToken(t *testing.T) {

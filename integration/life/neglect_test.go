@@ -19,7 +19,12 @@ func (l *life) neglectReplica() {
 		return !slices.ContainsFunc(v.Servers, func(sv monitor.ServerView) bool { return sv.Name == s.Name() && sv.Restarting })
 	})
 	require.NoError(l.t, s.Freeze())
-	require.Equal(l.t, s.Name(), l.awaitMail(events.Alarm).Server)
+	if alarm := l.awaitMail(events.Alarm); l.layout == pair {
+		require.Equal(l.t, "commits_wait", alarm.Code)
+		require.Regexp(l.t, s.Name()+" .*may be the primary now", alarm.Reason)
+	} else {
+		require.Equal(l.t, s.Name(), alarm.Server)
+	}
 	l.awaitStoredIncident(true)
 	leader, _ := l.anyLeader()
 	leader.kill()

@@ -172,7 +172,7 @@ func (l *life) changePasswords() {
 		password := fmt.Sprintf("Pw-%x", l.random.Uint64())
 		change := fmt.Sprintf("ALTER USER `%s` IDENTIFIED BY '%s'", l.setting(prefix+"user"), password)
 		l.primary.MustExec(l.t, change)
-		if l.witness != nil && prefix == "" { // it replicates nothing
+		if l.witness != nil { // it replicates nothing
 			l.changeLocally(l.witness, change)
 		}
 		l.write(strings.TrimPrefix(l.setting(prefix+"password_file"), l.dir), password)

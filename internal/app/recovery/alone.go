@@ -42,7 +42,8 @@ func (p *planner) checkAlone() {
 		}
 	}
 	for _, name := range names {
-		p.doubt("bring "+name+" back if you want to keep them", "%s has confirmed commits alone, and they are lost if %s goes on", name, p.Server)
+		p.doubt("bring "+name+" back if you want to keep them",
+			"%s has confirmed commits alone, and they are lost if %s goes on", name, p.Server)
 		p.Losses = append(p.Losses, "the commits that "+name+" has confirmed alone")
 	}
 }

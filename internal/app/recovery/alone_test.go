@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-var lossless = topology.SemiSync{Known: true, PrimaryOn: true, ReplicaOn: true, Timeout: 1 << 62, WaitNoReplica: true, WaitPoint: "AFTER_SYNC"}
+var lossless = topology.SemiSync{Known: true, PrimaryOn: true, ReplicaOn: true, Timeout: 1 << 62,
+	WaitNoReplica: true, WaitPoint: "AFTER_SYNC"}
 
 // waitingPrimary is s1, whose replica s2 is silent. s3 is a witness.
 func waitingPrimary(t *testing.T) (Cluster, Sight) {
