@@ -106,7 +106,8 @@ var pairFaults = []fault{
 func pairWork(seed uint64, o Options) (out []Fault) {
 	r := generator(seed, "pair faults")
 	for at := 20*time.Second + length(r); at < o.Length-time.Minute; at += 5*time.Second + length(r) + length(r) {
-		out = append(out, Fault{At: at, Kind: pairFaults[r.IntN(len(pairFaults))].kind, A: r.IntN(1 << 20), B: r.IntN(1 << 20), For: length(r)})
+		kind := pairFaults[r.IntN(len(pairFaults))].kind
+		out = append(out, Fault{At: at, Kind: kind, A: r.IntN(1 << 20), B: r.IntN(1 << 20), For: length(r)})
 	}
 	return out
 }

@@ -174,7 +174,8 @@ func TestPrimaryOfAPairCrashesDuringPlannedWork(t *testing.T) {
 	suite.Extended(t)
 	for name, announce := range announcements {
 		for _, monitorsToo := range []bool{false, true} {
-			eachPair(t, fmt.Sprint(name, "/monitors=", monitorsToo), pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+			title := fmt.Sprint(name, "/monitors=", monitorsToo)
+			eachPair(t, title, pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
 				c.stopReplica(t, announce)
 				if s1.crash("crash"); monitorsToo {
 					c.replaceMonitors()
