@@ -52,8 +52,9 @@ func (j *rejoinPlanner) planLogin(h History, automatic bool) (Plan, error) {
 		k.doubt("login_refused", "check replication_password; override if that login works from the replica's host",
 			"it is not certain that %s accepts the configured replication login from %s", old.Source, s.Name)
 	}
+	// A pair has no other way. Its commits pause, and its primary goes on alone if the replica does not reconnect.
 	if acknowledgers := topology.Acknowledgers(c.Servers, c.Graph, c.Primary); slices.Contains(acknowledgers, j.i) &&
-		len(acknowledgers) <= j.primary.SemiSync.Acknowledgements() {
+		len(acknowledgers) <= j.primary.SemiSync.Acknowledgements() && !c.mayGoAlone() {
 		k.doubt("no_acknowledger", "add a semi-sync replica, or override to have commits wait until it has reconnected",
 			"%s needs the acknowledgements of %s, which has to reconnect to change its password", j.primary.Name, s.Name)
 	}
