@@ -36,7 +36,7 @@ func (c Command) takesOut() string {
 		return ""
 	case c.Action == ActSwitchover:
 		return c.From
-	case c.Action == ActMaintenance, c.Action == ActAnnounceRestart:
+	case c.Action == ActMaintenance && c.Value != "off" && c.Value != "", c.Action == ActAnnounceRestart:
 		return c.Server
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -97,7 +98,9 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 		answer.reply.Text += in.Store.Caveat(s)
 	}
 	if server := a.cmd.takesOut(); server != "" && answer.err == nil && s.Election.Role != election.Secondary {
-		answer.reply.Text += in.leader.AllowWork(ctx, x, server)
+		if remark := in.leader.AllowWork(ctx, x, server); remark != "" {
+			answer.reply.Text = strings.TrimSuffix(answer.reply.Text, nothingChanged) + remark
+		}
 	}
 	in.Runner.Publish()
 	send := func(remark string) {

@@ -16,7 +16,7 @@ func (a *app) switchoverCommand() *cobra.Command {
 		long: "Make SERVER the primary, or by default the best candidate. No\n" +
 			"acknowledged write is lost. While it runs, writes are refused for a moment.\n\n" +
 			"--from is for the stop hook of a database server. If that server is not the primary, or during\n" +
-			"a pause, the command succeeds without a change. Otherwise it kills the backups, long writes,\n" +
+			"a pause, the command succeeds and moves nothing. Otherwise it kills the backups, long writes,\n" +
 			"schema changes and lock holders that are in its way, also on a replica that it needs, and retries\n" +
 			"for half of --wait-timeout. Do not use it for a server that keeps running.\n" +
 			"In a pair, the other server then confirms commits alone until that server is back.\n" +

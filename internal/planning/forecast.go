@@ -91,6 +91,9 @@ func forecastWithout(s Sight, lost []int) Forecast {
 		server := "" // during an outage, a refusal concerns the whole cluster
 		if assumed != nil {
 			server, r.Remedy = k.silentCause(r), beforeTheFailure(r, s.Servers[s.Primary].Name)
+			if r.Code == evidence.CodeSuspended { // the primary's fault says the same
+				server = s.Servers[s.Primary].Name
+			}
 		}
 		f.add(server, topology.Fault{Code: r.Code, Text: r.Text, Remedy: r.Remedy})
 	}
@@ -134,7 +137,7 @@ func ForecastSuccessor(s Sight) (successor string, rejected map[string]string) {
 // beforeTheFailure is the remedy of a refusal while the primary still runs, so that the replicas can get what they lack.
 func beforeTheFailure(r operation.Refusal, primary string) string {
 	switch r.Code {
-	case evidence.CodeRelayLogLost, evidence.CodeThrownAway, "stale":
+	case evidence.CodeRelayLogLost, evidence.CodeThrownAway, evidence.CodeSuspended, "stale":
 		return "wait until the replicas have caught up with " + primary + ", and start their replication if it is stopped"
 	}
 	return r.Remedy

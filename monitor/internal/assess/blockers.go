@@ -33,7 +33,7 @@ func quorumBlockers(in *Input) []readiness.Blocker {
 	}
 	remedy := `add a voting server (a small one with promotion = "must_not" will do), or set quorum = "majority_of_running"`
 	if len(in.Voters) == 1 {
-		remedy = "add two servers with lockstepctl server add, and then run lockstepctl prepare --apply"
+		remedy = "add one or two servers with lockstepctl server add, and then run lockstepctl prepare --apply"
 	}
 	for i := range in.Voters {
 		switch s := &in.Voters[i]; {

@@ -90,6 +90,9 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 	if e.Policy.CrossSiteSemiSync && slices.ContainsFunc(in.Servers, a.outdated) {
 		a.queries.next[name] = 0
 	}
+	if partner := acks.Partner(in.Servers, i); partner >= 0 && !in.Servers[partner].Up() { // no other replica can acknowledge
+		a.queries.next[name] = min(a.queries.next[name], now+e.Timing.Interval)
+	}
 	if a.queries.isDue(&in.Servers[i], now) {
 		primary, replicas, list := in.Servers[i], evidence.ToAsk(in.Servers, i), evidence.MayLinger(in.Servers, i)
 		ahead, waits := Acks{count: a.count}, commitWaitStatement(e.Policy.ReplicationUser, in.Servers)
@@ -144,7 +147,9 @@ func (a *Acks) Stuck(server string) bool { return a.server == server && a.stuck 
 func (a *Acks) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || (a.queries.waiting() && !a.answered)
 	noReplica := func(f snapshot.Fault) bool { return f.Code == topology.CodeCommitsWait }
-	if a.hasClients() && !a.recount.none {
+	// Commits that wait for the silent partner soon use up the connections, so that the count cannot be read again.
+	outdated := r.Supply.Unheard != "" && a.health.failures > 0
+	if a.hasClients() && !a.recount.none && !outdated {
 		r.Faults = slices.DeleteFunc(r.Faults, noReplica)
 	}
 	if !a.stuck || a.transferring || r.Transient || slices.ContainsFunc(r.Faults, noReplica) {

@@ -24,7 +24,8 @@ import (
 func (p *planner) findPartner() {
 	then := slices.Clone(p.servers)
 	for i := range then {
-		if s := &p.facts[i]; !s.Maintenance && !(s.Acknowledges && p.primary.SemiSync.Waits()) {
+		s := &p.facts[i]
+		if reliedOn := s.Acknowledges && p.primary.SemiSync.Waits(); !s.Maintenance && !reliedOn {
 			then[i].SemiSync.ReplicaOn, then[i].SemiSync.ReplicaStatus = false, topology.No
 		}
 	}
