@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -98,8 +99,11 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 		answer.reply.Text += in.Store.Caveat(s)
 	}
 	if server := a.cmd.takesOut(); server != "" && answer.err == nil && s.Election.Role != election.Secondary {
-		if remark := in.leader.AllowWork(ctx, x, server); remark != "" {
-			answer.reply.Text = strings.TrimSuffix(answer.reply.Text, nothingChanged) + remark
+		switch remark, worthRepeating := in.leader.AllowWork(ctx, x, server); {
+		case worthRepeating && a.cmd.Action == ActSwitchover: // the stop hook tries again
+			answer = answered{err: fmt.Errorf("%w: %s", ErrBusy, remark)}
+		case remark != "":
+			answer.reply.Text = strings.TrimSuffix(answer.reply.Text, nothingChanged) + "; " + remark
 		}
 	}
 	in.Runner.Publish()

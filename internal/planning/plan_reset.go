@@ -48,6 +48,11 @@ func PlanReset(c Cluster, p operation.Policy, r Request) (Plan, error) {
 	} else {
 		k.refuse("target_down", "", "%s does not answer: %s", x.to.Name, x.to.Why())
 	}
+	for _, reason := range c.Facts().Unrivalled(i, c.Alone) {
+		if rival, listed := c.server(reason.Server); listed && !resettable(rival) { // its claim would outlast the reset
+			k.object(reason.UnlessRecovered(x.to.Name))
+		}
+	}
 	for _, s := range c.Servers {
 		x.check(s)
 		x.checkRelayLogs(s)
@@ -303,7 +308,9 @@ func removeAllChannels(s topology.Server) (sql []string) {
 // semiSync are the statements that give the new primary the semi-sync settings of the old one.
 func (x resetPlanner) semiSync() []string {
 	var settings topology.SemiSync
-	if from := x.c.Primary; from >= 0 && (x.c.Servers[from].SemiSync.PrimaryOn || x.c.Servers[from].Writable()) {
+	if from := x.c.Primary; from >= 0 && x.c.Alone.Names(x.c.Servers[from].Name) && x.c.Servers[from].Name != x.to.Name {
+		settings = x.c.SemiSync // the permission to go on alone does not pass to another server
+	} else if from >= 0 && (x.c.Servers[from].SemiSync.PrimaryOn || x.c.Servers[from].Writable()) {
 		settings = x.c.Servers[from].SemiSync
 	} else if x.acknowledgers() >= x.c.SemiSync.Acknowledgements() {
 		settings = x.c.SemiSync // an interrupted reset has turned it off on the server

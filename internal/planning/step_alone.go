@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
-	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -73,7 +72,7 @@ func (f *failoverPlanner) refuseForRival() bool {
 	}
 	rivals := f.pl.facts().Unrivalled(partner, f.c.Alone)
 	if !rivals.OK() {
-		f.k.refuse(rivals[0].Code, evidence.RecoverWithout(rivals[0].Server, f.c.Servers[partner].Name), "%s", rivals[0].Text)
+		f.k.object(rivals[0].UnlessRecovered(f.c.Servers[partner].Name))
 	}
 	return !rivals.OK()
 }

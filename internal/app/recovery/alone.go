@@ -2,9 +2,9 @@ package recovery
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
 )
@@ -33,15 +33,15 @@ func (p *planner) waitsForPartner() bool {
 
 // checkAlone refuses to give up the commits that another server has confirmed alone. Those of a server that answers have been compared.
 func (p *planner) checkAlone() {
-	_, own := p.target.alone()
-	var names []string
+	var copies evidence.Alone
 	for i := range p.sight {
 		name, version := p.sight[i].alone()
-		if s := p.sight.server(name); name != "" && version >= own && (s == nil || !s.Up()) && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
+		copies = append(copies, evidence.AloneCopy{On: p.sight[i].Name, Names: name, Version: version})
 	}
-	for _, name := range names {
+	for _, name := range copies.Rivals(p.Server) {
+		if s := p.sight.server(name); s != nil && s.Up() {
+			continue
+		}
 		p.doubt("bring "+name+" back if you want to keep them",
 			"%s has confirmed commits alone, and they are lost if %s goes on", name, p.Server)
 		p.Losses = append(p.Losses, "the commits that "+name+" has confirmed alone")

@@ -68,16 +68,27 @@ func (a Alone) Rivals(server string) (names []string) {
 	return names
 }
 
-// outdated is true only for a remembered copy. A copy that a server still has counts whatever its version is: an interrupted
-// change can have raised the version of other copies unseen.
+// NeedsEnding reports whether a server has a copy that names somebody. That includes outdated copies, which would mislead a
+// monitor that has not seen the newer ones.
+func (a Alone) NeedsEnding() bool {
+	return slices.ContainsFunc(a, func(c AloneCopy) bool { return c.Names != "" && !c.Remembered })
+}
+
+// outdated reports whether a copy is known to be from a claim that has ended. Every claim gets a higher version than the
+// claimant's own copy has, so that copy can tell. Any other copy can tell only against a remembered one, because an interrupted
+// change can have raised its version unseen.
 func (a Alone) outdated(c AloneCopy) bool {
+	if named := a.Copy(c.Names); !named.Own() && named.Version > c.Version {
+		return true
+	}
 	return c.Remembered && slices.ContainsFunc(a, func(o AloneCopy) bool { return !o.Remembered && o.Version > c.Version })
 }
 
 // Unrivalled says whether server i may be promoted, reopened or left alone, as far as the row "alone" is concerned.
+// An operator has given up the commits of a server that is overruled.
 func (f Scene) Unrivalled(i int, a Alone) (v Verdict) {
 	for _, name := range a.Rivals(f.name(i)) {
-		if j := index(f.Servers, name); j < 0 || !f.yields(j, i) {
+		if j := index(f.Servers, name); j < 0 || !f.Servers[j].Overruled && !f.yields(j, i) {
 			v = append(v, f.rival(name, i))
 		}
 	}
@@ -102,10 +113,12 @@ func (f Scene) rival(name string, i int) Reason {
 		Remedy: "bring " + name + " back, and let " + f.name(i) + " catch up with it"}
 }
 
-// RecoverWithout is the remedy for a server that has a rival, and that no failover can promote.
-func RecoverWithout(rival, server string) string {
-	return "bring " + rival + " back. If it is lost for good, go on without those commits: lockstepctl recover " +
+// UnlessRecovered turns a reason of Unrivalled into one that only lockstepctl recover overrides, for a server that no failover can promote.
+func (r Reason) UnlessRecovered(server string) Reason {
+	r.Overridable = false
+	r.Remedy = "bring " + r.Server + " back. If it is lost for good, go on without those commits: lockstepctl recover " +
 		human.ShellWord(server) + " --config FILE --force"
+	return r
 }
 
 // Reunion finds out when the row "alone" may end: once a replica has all that the primary had logged when semi-sync was on again.
@@ -140,6 +153,10 @@ func (r *Reunion) Complete(f Facts, a Alone) bool {
 		replicas = slices.DeleteFunc(slices.Clone(f.Graph.Replicas(f.Primary, false)), func(i int) bool { return !f.Connected(i) })
 	}
 	level := slices.DeleteFunc(replicas, func(i int) bool { return f.Lacking(i, r.upTo) != "" })
-	removed := func(reason Reason) bool { return index(f.Servers, reason.Server) < 0 }
-	return r.ticks >= 2 && len(level) >= max(p.SemiSync.Acknowledgements(), 1) && slices.DeleteFunc(f.Unrivalled(f.Primary, a), removed).OK()
+	// If a third server acknowledges, the cluster has gone on without a rival that is down. A restored backup can bring such a copy.
+	gone := func(reason Reason) bool {
+		j := index(f.Servers, reason.Server)
+		return j < 0 || !f.Servers[j].Up() && p.SemiSync.PrimaryOn
+	}
+	return r.ticks >= 2 && len(level) >= max(p.SemiSync.Acknowledgements(), 1) && slices.DeleteFunc(f.Unrivalled(f.Primary, a), gone).OK()
 }

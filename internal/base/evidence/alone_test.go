@@ -20,8 +20,11 @@ func TestAloneRow(t *testing.T) {
 	}{
 		"no copy names a server": {row: Alone{{On: "a", Version: 2}, {On: "b", Version: 2}}},
 		"both copies name it":    {Alone{{"a", "a", 1, false}, {"b", "a", 1, false}}, "a", []string{"b"}},
-		"its own copy is not written yet, or is cleared already": {
-			Alone{{"a", "", 2, false}, {"b", "a", 1, false}}, "", []string{"b"}},
+		"its own copy is not written yet": {
+			Alone{{"a", "", 1, false}, {"b", "a", 2, false}}, "", []string{"b"}},
+		"its own copy has been cleared since": {row: Alone{{"a", "", 3, true}, {"b", "a", 2, false}}},
+		"only another copy has been cleared": {
+			Alone{{"a", "", 0, true}, {"b", "", 9, false}, {"c", "a", 2, false}}, "", []string{"b"}},
 		"a forced claim outranks the copy of the former primary": {
 			Alone{{"a", "a", 3, false}, {"b", "b", 1003, false}}, "b", []string{"a"}},
 		"two claims with the same version": {Alone{{"a", "a", 3, false}, {"b", "b", 3, false}}, "", []string{"a", "b"}},

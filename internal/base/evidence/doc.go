@@ -66,7 +66,8 @@
 //     monitor which could promote the partner has to read one of them. That is the partner's copy, or a majority of the votes
 //     under majority_of_all. See [AloneQuorum].
 //  2. A copy that names one server keeps the other from being promoted, reopened or left alone, unless the named server answers, is
-//     read-only and has written nothing that the other lacks. The copies are read afresh before each of those steps.
+//     read-only and has written nothing that the other lacks. The copies are read afresh before each of those steps. A copy does
+//     not count if the named server's own copy is known to have been cleared since.
 //  3. A failover names its successor before the promotion. Without a third vote, only the successor's copy can be written. That is
 //     enough: the former primary can go on alone only by changing that copy, and its commits wait once its replica has left.
 //  4. A server gets the row before it replicates again, so that it is not promoted before it has caught up.

@@ -19,7 +19,8 @@ type Closed struct {
 	WasWritable bool `json:"was_writable,omitempty"`
 }
 
-// Void takes the time from all rows, so that the monitors of all releases leave them out.
+// Void takes the time from all rows, so that the monitors of all releases leave them out. It clears the row AloneName, which has no time.
 func (t Table) Void() string {
-	return fmt.Sprintf("UPDATE %s SET at=NULL WHERE cluster=%s", t, sqlquote.String(t.Cluster))
+	return fmt.Sprintf("UPDATE %s SET at=NULL, value=IF(name=%s, '{}', value) WHERE cluster=%s",
+		t, sqlquote.String(AloneName), sqlquote.String(t.Cluster))
 }

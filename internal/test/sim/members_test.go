@@ -37,11 +37,15 @@ func changingCluster(seed uint64) *cluster {
 
 func (c *cluster) request(t *testing.T, action members.Action, name string) {
 	t.Helper()
+	c.requestOn(t, c.servers[0], action, name)
+}
+
+func (c *cluster) requestOn(t *testing.T, s *server, action members.Action, name string) {
+	t.Helper()
 	request, err := json.Marshal(members.Request{ID: c.w.now.String(), Action: action, Server: members.Member{Name: name, Address: name + ":3306", Votes: 1}})
 	require.NoError(t, err)
-	s1 := c.servers[0]
-	s1.membersStatement("CREATE TABLE IF NOT EXISTS "+membersTable, &answer{})
-	s1.members["request"] = memberRow{members.Rank{Ballot: s1.members["request"].Ballot + 1}, string(request), c.w.now}
+	s.membersStatement("CREATE TABLE IF NOT EXISTS "+membersTable, &answer{})
+	s.members["request"] = memberRow{members.Rank{Ballot: s.members["request"].Ballot + 1}, string(request), c.w.now}
 }
 
 // change does what lockstepctl does, and repeats it until the list is as asked for.

@@ -272,13 +272,7 @@ func TestAsynchronousPairFailsOverWithoutAccessToTheStateTable(t *testing.T) {
 func TestForcedFailoverOverridesTheRow(t *testing.T) {
 	t.Parallel()
 	eachPair(t, "forced", pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
-		c.command(c.leader(), switchFrom(s2.name))
-		c.pass(3 * time.Second)
-		c.shutDown(s2, 10*time.Second)
-		c.pass(3 * time.Second)
-		c.requireAlone(t, s1)
-		s1.crash("crash")
-		c.pass(30 * time.Second)
+		c.dieAlone(t, s1, s2)
 		require.Empty(t, c.ask(monitor.Command{Action: monitor.ActFailover, Force: true}))
 		c.requireAlone(t, s2)
 		s1.boot()

@@ -103,17 +103,18 @@ func (l *Leader) plannedWork(s *snapshot.Snapshot) string {
 }
 
 // AllowWork follows a command that may have announced work on a server. If commits wait for that server, it lets the primary go on
-// alone before the command is answered. It returns a remark for the answer, and may only be called from the serve function of Act.
-func (l *Leader) AllowWork(ctx context.Context, x *executor.Executor, server string) (remark string) {
+// alone before the command is answered. It returns a remark for the answer, and whether a failure may pass.
+// It may only be called from the serve function of Act.
+func (l *Leader) AllowWork(ctx context.Context, x *executor.Executor, server string) (remark string, worthRepeating bool) {
 	s := x.Snapshot
 	partner, why := l.waitsForPartner(s), l.plannedWork(s)
 	if partner < 0 || s.Servers[partner].Name != server || why == "" {
-		return ""
+		return "", false
 	}
 	if err := l.goAlone(ctx, x, why); err != nil {
-		return "; commits will wait whenever " + server + " is stopped, because " + err.Error()
+		return "commits will wait whenever " + server + " is stopped, because " + err.Error(), s.Servers[partner].Up() && l.planner.MayGoAlone(s)
 	}
-	return "; " + s.Primary.Current + " confirms commits alone, and cannot be replaced, until " + server + " is back and has caught up"
+	return s.Primary.Current + " confirms commits alone, and cannot be replaced, until " + server + " is back and has caught up", false
 }
 
 // allowRebuild lets the primary go on alone before its partner is rebuilt.
@@ -182,17 +183,17 @@ func (l *Leader) tidyAlone(ctx context.Context, x *executor.Executor) (again tim
 	p, i := s.Current()
 	_, recovered := state.SemiSync.SuspendedByRecovery(p, &l.env.Policy)
 	asIntended := p.SemiSync.PrimaryOn && !p.SemiSync.FellBack || !state.SemiSync.Settings.PrimaryOn && !recovered
-	if held := s.Lockless() || s.Rows[i].ServerLock.State == locks.Self; !state.Alone.InUse() || !asIntended || !held {
+	if held := s.Lockless() || s.Rows[i].ServerLock.State == locks.Self; !state.Alone.NeedsEnding() || !asIntended || !held {
 		t.reunion = evidence.Reunion{}
 	} else {
 		t.reunion.Observe(p, s.Rows[i].Session)
 	}
-	if !state.Alone.InUse() || x.Now() < t.tidyAt {
+	if !state.Alone.NeedsEnding() || x.Now() < t.tidyAt {
 		return 0
 	}
 	l.store.Alone.Read(ctx, x)
 	var err error
-	if state.Alone.InUse() && t.reunion.Complete(l.planner.Cluster(s).Facts(), state.Alone) {
+	if state.Alone.NeedsEnding() && t.reunion.Complete(l.planner.Cluster(s).Facts(), state.Alone) {
 		err = l.store.Alone.End(ctx, x)
 		t.reunion = evidence.Reunion{}
 	} else {

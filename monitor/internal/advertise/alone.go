@@ -39,6 +39,8 @@ func (m *memory) preferAlone(s Input, c topology.Choice) topology.Choice {
 		return c
 	case !rival.Up() && (m.led || !c.Usable):
 		return c // it confirms nothing without its partner, and is not reopened
+	case !rival.Up() && c.Name == s.Recorded && len(topology.Acknowledgers(s.Servers, s.Graph, s.Index(c.Name))) > 0:
+		return c // it has a third server, so the copy is from an earlier time, as in a restored backup
 	case !rival.Up():
 		return topology.Choice{Name: rival.Name, Reason: rival.Name + ", which has been allowed to confirm commits alone, does not answer"}
 	case len(s.Graph.Follows(s.Index(rival.Name))) > 0:

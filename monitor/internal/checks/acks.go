@@ -147,8 +147,8 @@ func (a *Acks) Stuck(server string) bool { return a.server == server && a.stuck 
 func (a *Acks) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 	r.Pending = r.Pending || (a.queries.waiting() && !a.answered)
 	noReplica := func(f snapshot.Fault) bool { return f.Code == topology.CodeCommitsWait }
-	// Commits that wait for the silent partner soon use up the connections, so that the count cannot be read again.
-	outdated := r.Supply.Unheard != "" && a.health.failures > 0
+	// Commits that wait for the partner soon use up the connections, so that the count cannot be read again.
+	outdated := whyNotAlone(r) != "" && a.health.failures > 0
 	if a.hasClients() && !a.recount.none && !outdated {
 		r.Faults = slices.DeleteFunc(r.Faults, noReplica)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -29,7 +28,7 @@ func (u *supply) report(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 		return
 	}
 	r.Supply = e.Policy.Acknowledgers(s.Servers).Supply(s.Servers, s.Graph, primary)
-	r.Supply.Unheard = unheardPartner(s, primary)
+	r.Supply.Unheard = s.UnheardPartner(primary)
 	for i, f := range r.Faults {
 		if f.Code == topology.CodeCommitsWait {
 			r.Faults[i] = snapshot.Fault{Code: topology.CodeCommitsWait, Server: f.Server, Text: f.Text + whyNotAlone(r),
@@ -50,18 +49,6 @@ func (u *supply) report(e *env.Env, s *snapshot.Snapshot, primary int, r *Report
 			r.fault("not_acknowledging", sv.Name, sv.Name+" replicates without semi-sync, so "+r.Supply.Risk(), sv.AcknowledgeRemedy(true))
 		}
 	}
-}
-
-// unheardPartner is acks.Supply.Unheard.
-func unheardPartner(s *snapshot.Snapshot, primary int) string {
-	partner := acks.Partner(s.Servers, primary)
-	if partner < 0 || !s.Servers[primary].SemiSync.Blocks() || !s.LacksThirdVote() {
-		return ""
-	}
-	if sv := &s.Servers[partner]; sv.Evidence.Down() && !sv.Evidence.Reachable() {
-		return sv.Name
-	}
-	return ""
 }
 
 // whyNotAlone ends the text of the fault commits_wait in a pair; "" in any other cluster.

@@ -59,13 +59,21 @@ func allAdmitted(in *Input, sv *topology.Server) bool {
 		return false
 	}
 	_, connecting := lockedOut(in)
-	return !connecting
+	return !connecting && !awaitsPermission(in)
+}
+
+// awaitsPermission reports whether the primary of a pair could go on alone once the monitor has a connection for its state table.
+func awaitsPermission(in *Input) bool {
+	return in.CannotPart && in.UnheardPartner(in.Index(in.Primary.Current)) == ""
 }
 
 func planRaise(in *Input) []Fix {
 	p, _ := in.Current()
 	if p == nil || !mayRaise(in, p) || in.Attempts.of(raiseRule, p.Name).Count >= maxRaises {
 		return nil
+	}
+	if p.Full && awaitsPermission(in) {
+		return []Fix{double(in, p, "all connections of the primary are in use, and it cannot store that it goes on alone")}
 	}
 	reconnects, _ := lockedOut(in)
 	if len(reconnects) == 0 {

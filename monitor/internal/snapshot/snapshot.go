@@ -102,6 +102,19 @@ func (s *Snapshot) Partner() (*topology.Server, int) {
 // outvote the other.
 func (s *Snapshot) LacksThirdVote() bool { return s.Election.Tally.Mode != election.MajorityOfAll }
 
+// UnheardPartner names the silent server of a pair if the commits of primary i wait for it, and another monitor may have promoted it.
+// It is "" otherwise.
+func (s *Snapshot) UnheardPartner(i int) string {
+	partner := acks.Partner(s.Servers, i)
+	if partner < 0 || !s.Servers[i].SemiSync.Blocks() || !s.LacksThirdVote() {
+		return ""
+	}
+	if sv := &s.Servers[partner]; sv.Evidence.Down() && !sv.Evidence.Reachable() {
+		return sv.Name
+	}
+	return ""
+}
+
 // Serving reports whether the current primary is writable and advertised.
 func (s *Snapshot) Serving() bool {
 	p, _ := s.Current()

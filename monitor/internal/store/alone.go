@@ -34,7 +34,7 @@ func (r AloneRow) Applies(s *snapshot.Snapshot) bool {
 	partner, _ := s.Partner()
 	setUp := func(sv topology.Server) bool { return sv.SemiSync.PrimaryOn || sv.SemiSync.ReplicaOn }
 	semiSync := state.SemiSync.Settings.PrimaryOn || slices.ContainsFunc(s.Servers, setUp)
-	return r.st.Persistent() && (state.Alone.InUse() || partner != nil && semiSync)
+	return r.st.Persistent() && (state.Alone.InUse() || state.Alone.NeedsEnding() || partner != nil && semiSync)
 }
 
 // outdated reports whether the last read, which is age old, may have missed a change of the row.
@@ -247,7 +247,7 @@ func (r AloneRow) End(ctx context.Context, x *executor.Executor) error {
 	var first, rest []string
 	for _, c := range state.Alone {
 		switch {
-		case c.Remembered && state.Alone.Names(c.On):
+		case c.Remembered && state.Alone.Names(c.On) && s.Server(c.On).Up():
 			return errors.New("the table of " + c.On + " cannot be read")
 		case c.Remembered:
 		case c.Own():

@@ -99,7 +99,18 @@ func (r *semiSyncRow) presume(s *snapshot.Snapshot) {
 	}
 }
 
+// reclaim corrects the record of a monitor that does not read the row "alone", and has taken the suspension for an operator's choice.
+func (r *semiSyncRow) reclaim(p *topology.Server) {
+	wanted := r.value
+	wanted.On = true
+	mistaken := !r.value.On && !r.value.Suspended && r.value.Server == p.Name && wanted.Settings().Waits()
+	if mistaken && r.st.state.Alone.Permits(p.Name) && !r.st.Async.MayBeChosen() && !r.st.env.Policy.LeaveSemiSync {
+		r.set(wanted)
+	}
+}
+
 func (r *semiSyncRow) record(p *topology.Server, session uint64) {
+	r.reclaim(p)
 	if !p.SemiSync.Known || r.st.env.Policy.LeaveSemiSync || !p.Writable() || r.st.state.SemiSync.LostBy(p, session) || r.st.state.WentAlone(p) {
 		return
 	}

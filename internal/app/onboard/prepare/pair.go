@@ -23,9 +23,10 @@ import (
 // findPartner sets partner for the cluster as the plan leaves it: a partial replica stops acknowledging, unless commits rely on it now.
 func (p *planner) findPartner() {
 	then := slices.Clone(p.servers)
+	covered := slices.ContainsFunc(p.replicas(), func(s *Facts) bool { return s.Acknowledges && !p.isPartial(s) })
 	for i := range then {
 		s := &p.facts[i]
-		if reliedOn := s.Acknowledges && p.primary.SemiSync.Waits(); !s.Maintenance && !reliedOn {
+		if reliedOn := s.Acknowledges && p.primary.SemiSync.Waits() && !covered; !s.Maintenance && !reliedOn {
 			then[i].SemiSync.ReplicaOn, then[i].SemiSync.ReplicaStatus = false, topology.No
 		}
 	}

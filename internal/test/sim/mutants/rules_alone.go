@@ -28,7 +28,7 @@ var aloneMutants = []mutant{
 		{aloneStore, "return quorum.ToPart(i, partner, servers) ||", "return true ||"},
 	}},
 	{"alone: the row bars the other server", test{sim, "TestPrimaryOfAPairCrashesDuringPlannedWork"}, []edit{
-		{aloneRules, "j < 0 || !f.yields(j, i) {", "j < 0 {"},
+		{aloneRules, "j < 0 || !f.Servers[j].Overruled && !f.yields(j, i) {", "j < 0 {"},
 	}},
 	{"alone: semi-sync goes off only once the row is stored", test{sim, "TestPairWithoutAThirdVote"}, []edit{
 		{"monitor/internal/act/alone.go", "err := l.store.Alone.ClaimAsPrimary(ctx, x, i, partner)", "var err error; _ = i"},
