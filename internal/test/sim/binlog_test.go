@@ -30,6 +30,9 @@ func withClosedBinlog(t *testing.T) (c *cluster, s1 *server) {
 func (c *cluster) ask(cmd monitor.Command) (refusal string) {
 	c.command(c.leader(), cmd)
 	c.rest()
+	if c.w.failed != nil { // the run has stopped, so no answer would come
+		return c.w.failed.Error()
+	}
 	last := c.told[len(c.told)-1]
 	<-last.done
 	return last.refusal

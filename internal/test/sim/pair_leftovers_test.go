@@ -43,6 +43,8 @@ func (c *cluster) dieAlone(t *testing.T, s1, s2 *server) {
 
 func (c *cluster) requireServes(t *testing.T, s *server) {
 	t.Helper()
+	require.Nil(t, c.w.failed)
+	require.NotNil(t, c.leader())
 	offered, _, _ := c.leader().Primary()
 	require.Equal(t, s.name, offered.Name, c.leader().View().Reason)
 	require.True(t, c.confirmsOn(s))
@@ -78,6 +80,7 @@ func TestClaimThatWasGivenUpDoesNotReturn(t *testing.T) {
 		c.remove(t, "s3")
 		c.rest()
 		c.dieAlone(t, s1, s2)
+		c.check.giveUp(s1)
 		require.NoError(t, c.recoverAs(t, recovery.Request{Server: s2.name, Force: true}, -1))
 		c.rest()
 		c.addBeside(t, s2, "s3")
@@ -146,7 +149,11 @@ func TestPrimaryWithoutFreeConnectionsGoesOnAlone(t *testing.T) {
 	eachPair(t, "full", []string{"witness"}, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
 		s2.crash("crash")
 		s1.full = c.w.now + time.Hour
-		c.pass(time.Minute)
+		c.pass(15 * time.Second)
+		require.NotContains(t, []string{"", "151"}, s1.maxConnections)
+		s1.full = 0 // a simulated server stays full whatever its limit is
+		c.pass(15 * time.Second)
+		require.Equal(t, "151", s1.maxConnections)
 		c.requireAlone(t, s1)
 	})
 }
