@@ -129,8 +129,8 @@ func (p *livePair) run(meanwhile func(), args ...string) binaries.Result {
 	go func() { ended <- cmd.Wait() }()
 	for {
 		select {
-		case <-ended:
-			if p.daemon != nil || !cmd.ProcessState.Success() {
+		case err := <-ended:
+			if p.daemon != nil || err != nil {
 				p.t.Logf("%s lockstepctl %s\n%s%s", time.Now().Format(time.TimeOnly), strings.Join(args, " "), &stderr, &stdout)
 			}
 			binaries.NoPanic(p.t, stderr.String())

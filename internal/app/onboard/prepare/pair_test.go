@@ -87,8 +87,17 @@ func TestPair(t *testing.T) {
 			},
 			"s3> SET GLOBAL rpl_semi_sync_slave_enabled=OFF.*s3> START SLAVE '';.*" + on, "left as it is"},
 		"commits rely on a delayed replica": {
-			func(c *scene) { c.delayedS3().lossless().s[2].Acknowledges, c.s[2].SemiSync.ReplicaOn = true, true },
+			func(c *scene) {
+				c.delayedS3().lossless().s[2].Acknowledges, c.s[2].SemiSync.ReplicaOn = true, true
+				c.s[1].Acknowledges = false
+			},
 			"needs 2 direct", "slave_enabled=OFF"},
+		"a delayed replica acknowledges beside the other": {
+			func(c *scene) {
+				c.delayedS3().lossless().s[2].Acknowledges, c.s[2].SemiSync.ReplicaOn = true, true
+				c.s[2].ReplicaStatus = &sqlrows.Table{Columns: []string{"Connect_Retry"}, Rows: [][]*string{{new("1")}}}
+			},
+			"s3> SET GLOBAL rpl_semi_sync_slave_enabled=OFF", "needs 2 direct"},
 		"below the delayed replica": {func(c *scene) { c.delayedS3().s[1].Replication = from(3) }, "needs 2 direct", on},
 		"wait": {func(c *scene) { c.pair().cfg.Operations.NoAcknowledger = operation.NoAcknowledgerWait },
 			"commits wait whenever the other server is down.*" + on, "Writes continue"},
