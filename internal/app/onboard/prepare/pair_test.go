@@ -94,8 +94,10 @@ func TestPair(t *testing.T) {
 			"needs 2 direct", "slave_enabled=OFF"},
 		"a delayed replica acknowledges beside the other": {
 			func(c *scene) {
-				c.delayedS3().lossless().s[2].Acknowledges, c.s[2].SemiSync.ReplicaOn = true, true
-				c.s[2].ReplicaStatus = &sqlrows.Table{Columns: []string{"Connect_Retry"}, Rows: [][]*string{{new("1")}}}
+				s := &c.delayedS3().lossless().s[2]
+				s.Acknowledges, s.SemiSync.ReplicaOn, s.Variables["rpl_semi_sync_slave_enabled"] = true, true, "ON"
+				s.Replication[0].UsesGTID = true
+				s.ReplicaStatus = &sqlrows.Table{Columns: []string{"Connect_Retry"}, Rows: [][]*string{{new("1")}}}
 			},
 			"s3> SET GLOBAL rpl_semi_sync_slave_enabled=OFF", "needs 2 direct"},
 		"below the delayed replica": {func(c *scene) { c.delayedS3().s[1].Replication = from(3) }, "needs 2 direct", on},
