@@ -130,6 +130,9 @@ func (l *Ledger) Observe(in Tick) {
 			s.retarget()
 		}
 		switch {
+		case i == in.Primary && sv.ReadOnly == topology.Yes && len(sv.Replication) > 0:
+			*s = entry{} // a stopped replica can pass for the primary while its source is silent, and has to prove itself anew afterwards
+			continue
 		case i == in.Primary:
 			*s = entry{last: *sv}
 			continue
