@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -93,8 +94,12 @@ func faultCodes(m *instance) (codes []string) {
 
 // leftToOperator reports whether a primary has closed its log, and the monitor asks for the operator's decision.
 func (k *checker) leftToOperator(leader *instance) bool {
+	// While the only replica is being rebuilt, the question is part of the fault of the read-only primary.
+	asks := func(f monitor.FaultView) bool {
+		return f.Code == "unlogged_rows" || f.Code == evidence.CodeReadOnlyPrimary && strings.Contains(f.Remedy, "closed-binary-log.md")
+	}
 	return slices.ContainsFunc(k.c.servers, func(s *server) bool { return s.closedLog.boots != 0 }) &&
-		slices.Contains(faultCodes(leader), "unlogged_rows")
+		slices.ContainsFunc(leader.View().Faults, asks)
 }
 
 // binlogName is the file that a server writes after a number of restarts. Each restart begins a file.
