@@ -84,9 +84,7 @@ func (u Supply) Remedy(servers []topology.Server, primary int) string {
 	var ways []string
 	name := servers[primary].Name
 	if u.Unheard != "" {
-		return "find out whether " + u.Unheard + " runs. If it does, repair the network; if not, start it. " +
-			"Only if you are sure that it is down, and that no monitor has promoted it since the commits began to wait, " +
-			"let " + name + " go on alone: lockstepctl recover " + human.ShellWord(name) + " --config FILE"
+		return evidence.UnheardRemedy(u.Unheard, name)
 	}
 	if len(u.Stranded) > 0 {
 		return evidence.MatchingRemedy(name, u.Stranded...)

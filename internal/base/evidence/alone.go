@@ -121,6 +121,13 @@ func (r Reason) UnlessRecovered(server string) Reason {
 	return r
 }
 
+// UnheardRemedy says how the primary of a pair without a third vote takes writes again while its partner does not answer.
+func UnheardRemedy(partner, primary string) string {
+	return "find out whether " + partner + " runs. If it does, repair the network; if not, start it. " +
+		"Only if you are sure that it is down, and that no monitor has promoted it since the writes stopped, " +
+		"let " + primary + " go on alone: lockstepctl recover " + human.ShellWord(primary) + " --config FILE"
+}
+
 // Reunion finds out when the row "alone" may end: once a replica has all that the primary had logged when semi-sync was on again.
 // The zero value is ready.
 type Reunion struct {

@@ -63,6 +63,20 @@ func TestWaitingSideOfAPairGetsNoServer(t *testing.T) {
 	})
 }
 
+func TestRestartedPrimaryOfAPairWaitsForItsPartner(t *testing.T) {
+	t.Parallel()
+	eachPair(t, "both crash", []string{"pair"}, func(*Options) {}, func(t *testing.T, c *cluster, s1, s2 *server) {
+		s2.crash("crash")
+		c.crash(s1, false, 5*time.Second)
+		c.pass(time.Minute)
+		require.True(t, s1.readOnly, "s2 may have been promoted")
+		require.Contains(t, c.faults(), "read_only_primary s1")
+		s2.boot()
+		c.pass(30 * time.Second)
+		c.requireServes(t, s1)
+	})
+}
+
 func TestClaimThatWasGivenUpDoesNotReturn(t *testing.T) {
 	t.Parallel()
 	suite.Extended(t)
