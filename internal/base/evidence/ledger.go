@@ -56,6 +56,12 @@ type Tick struct {
 	Attaching    []string
 }
 
+// primaryIsAReplica reports whether the presumed primary is read-only and has a channel from another server. A stopped replica can
+// pass for the primary while its source is silent, and its position is no bound on what that source has sent.
+func (in Tick) primaryIsAReplica() bool {
+	return in.Servers[in.Primary].ReadOnly == topology.Yes && len(in.Graph.Sources(in.Primary)) > 0 && len(in.Graph.Ring(in.Primary)) == 0
+}
+
 // Ledger tracks what each replica may have received from the primary and does not show, because the replica has
 // discarded its relay log or does not answer. Under semi-sync, that can be a confirmed commit which no other replica
 // has. The zero value is ready, and assumes the worst until it has proof.
@@ -130,8 +136,8 @@ func (l *Ledger) Observe(in Tick) {
 			s.retarget()
 		}
 		switch {
-		case i == in.Primary && sv.ReadOnly == topology.Yes && len(sv.Replication) > 0:
-			*s = entry{} // a stopped replica can pass for the primary while its source is silent, and has to prove itself anew afterwards
+		case i == in.Primary && in.primaryIsAReplica():
+			*s = entry{} // it has to prove itself anew if its source is the primary after all
 			continue
 		case i == in.Primary:
 			*s = entry{last: *sv}
@@ -268,13 +274,14 @@ func (s *entry) settle(in Tick, sv *topology.Server) {
 		// MariaDB sends heartbeats only at the end of its log. MySQL also sends one for the GTIDs that it skips.
 		s.reachedEnd = recorded == topology.Unknown && sv.Flavor == topology.MariaDB && s.link != nil && s.link.Heartbeats > 0
 	}
-	if s.lost != Bounded && answers(p) && p.SentAt >= s.lostAt {
+	vouches := answers(p) && !in.primaryIsAReplica()
+	if s.lost != Bounded && vouches && p.SentAt >= s.lostAt {
 		s.lost, s.upTo, s.upToAt = Bounded, sentAtMost(p, sv), p.DoneAt
 	}
 	if s.away != nil {
 		return
 	}
-	if answers(p) {
+	if vouches {
 		s.upTo = s.upTo.Within(logged(p)) // what a crash has cut from its log, no replica can fetch
 	}
 	if gtid.Backlog(s.upTo, progress(sv, s.link)) == 0 {

@@ -65,7 +65,7 @@ func TestWaitingSideOfAPairGetsNoServer(t *testing.T) {
 
 func TestRestartedPrimaryOfAPairWaitsForItsPartner(t *testing.T) {
 	t.Parallel()
-	eachPair(t, "both crash", []string{"pair"}, func(*Options) {}, func(t *testing.T, c *cluster, s1, s2 *server) {
+	eachPair(t, "both crash", []string{"pair"}, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
 		s2.crash("crash")
 		c.crash(s1, false, 5*time.Second)
 		c.pass(time.Minute)

@@ -105,8 +105,16 @@ func (s *Snapshot) LacksThirdVote() bool { return s.Election.Tally.Mode != elect
 // UnheardPartner names the silent server of a pair if the commits of primary i wait for it, and another monitor may have promoted it.
 // It is "" otherwise.
 func (s *Snapshot) UnheardPartner(i int) string {
+	if i < 0 || !s.Servers[i].SemiSync.Blocks() {
+		return ""
+	}
+	return s.SilentPartner(i)
+}
+
+// SilentPartner is UnheardPartner whatever the semi-sync settings of primary i are, which a restart can reset.
+func (s *Snapshot) SilentPartner(i int) string {
 	partner := acks.Partner(s.Servers, i)
-	if partner < 0 || !s.Servers[i].SemiSync.Blocks() || !s.LacksThirdVote() {
+	if partner < 0 || !s.LacksThirdVote() {
 		return ""
 	}
 	if sv := &s.Servers[partner]; sv.Evidence.Down() && !sv.Evidence.Reachable() {
