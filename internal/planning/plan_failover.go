@@ -285,7 +285,8 @@ func (f *failoverPlanner) adopt(i int) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	plan.Steps = append(f.withAloneRow(plan.Steps, i, f.pl.goesAsynchronous(f.pl.acknowledgers(i), i)), early.after(takeOver, f.from.Name)...)
+	alone := f.pl.goesAsynchronous(f.pl.acknowledgers(i), i)
+	plan.Steps = append(f.withAloneRow(plan.Steps, i, alone), early.after(takeOver, f.from.Name)...)
 	plan.intent.Adopts = true
 	return f.followUp(plan, i, f.semiSync.PrimaryOn, nil, early)
 }

@@ -131,7 +131,8 @@ func (f *Forecast) addAloneRow(c Cluster, i int) {
 	}
 	for _, s := range c.otherVoters(i) {
 		if f.Asynchronous && s.NoSpace {
-			f.add(s.Name, topology.Fault{Code: "disk_full", Text: needed + "the disk of " + s.Name + " is full", Remedy: "free disk space there"})
+			f.add(s.Name, topology.Fault{Code: "disk_full", Text: needed + "the disk of " + s.Name + " is full",
+				Remedy: "free disk space there"})
 		}
 	}
 }

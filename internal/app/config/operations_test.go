@@ -58,7 +58,8 @@ func TestOperations(t *testing.T) {
 	require.Equal(t, Operations{
 		ReplicationUser: "repl", ReplicationPassword: "hunter2", ReplicationTLS: true,
 		AutoFailover: true, AutoRejoin: true, EnforceReadOnly: true, EnforceWritable: true,
-		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, RelayLog: "proceed", FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
+		DeadPrimaryDelay: 5 * time.Minute, TrustEvidence: true, RelayLog: "proceed",
+		FailoverTimeout: time.Second, SwitchoverTimeout: time.Second,
 		FailoverBlock: -1, MaxLoss: -1, LeaveEvents: true, LeaveSemiSync: true,
 		PromotionSQL: []string{"SET GLOBAL a=1", "SELECT '#;''\\'' /* -- ' */, \"-- \", `\\`; SELECT 5--2"}, DemotionSQL: []string{"DO 1"},
 		FenceCommand: []string{fence, "-p", "from env", ""}, FenceOnLostMajority: true, StateSchema: "a$1_", WriteProbe: "A.0$",

@@ -71,7 +71,8 @@ func operationKeysOf(o *Operations) []key {
 			choices: validate.NoAcknowledgers,
 			doc: "What a failover does if too few semi-sync replicas are left: wait (commits hang until one connects), or async " +
 				"(semi-sync is off until they have caught up). With cross_site_semi_sync, async first lets a replica in the primary's " +
-				"site acknowledge. Without the key, one server of a pair goes on alone where that loses nothing, and larger clusters wait."},
+				"site acknowledge. Without the key, one server of a pair goes on alone where that loses nothing, " +
+				"and larger clusters wait."},
 		{name: "cross_site_semi_sync", store: toFlag(&o.CrossSiteSemiSync), kind: kindBool, def: false,
 			doc: "Let only replicas outside the primary's site acknowledge commits, so that a failover survives the loss of that site. " +
 				"Every server needs a site; see docs/setup/layouts.md."},

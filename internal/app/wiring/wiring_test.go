@@ -51,7 +51,8 @@ func TestPolicy(t *testing.T) {
 		SwitchoverTimeout: 5 * time.Second, FailoverBlock: 6 * time.Second, LeaveEvents: true, LeaveSemiSync: true,
 		PromotionSQL: []string{"DO 1", "DO 2"}, DemotionSQL: []string{"DO 3"}, FenceCommand: []string{"/bin/sh", "-c", "exit 1"},
 		FenceOnLostMajority: true, StateSchema: "own", WriteProbe: "own.probe",
-		MaxLoss: 8 * time.Second, KeepConnections: []string{"backup"}, MayDiffer: []string{"sql_mode"}, MinFreeDisk: 7, DrainOnLowDisk: true, SwitchoverOnLowDisk: true,
+		MaxLoss: 8 * time.Second, KeepConnections: []string{"backup"}, MayDiffer: []string{"sql_mode"},
+		MinFreeDisk: 7, DrainOnLowDisk: true, SwitchoverOnLowDisk: true,
 		RebuildCommand: []string{"/bin/sh", "x"}, RebuildUser: "backup", RebuildPassword: "hush", HealInterval: time.Hour, RebuildTimeout: 7 * time.Minute,
 	}
 	require.Equal(t, want, got)

@@ -136,7 +136,8 @@ var Faults = []Group{
 				"`auto_rejoin`, `enforce_read_only` or `enforce_writable`, the monitor does that itself"},
 		{Code: "semi_sync_suspended", Verdict: LosesCommits, Traits: Forcible | ForceLoses,
 			Offers: []Offer{acceptLoss},
-			Doc: "The primary confirms commits that no replica has: one server of a [pair](../setup/layouts.md#two-servers) goes on alone, " +
+			Doc: "The primary confirms commits that no replica has: " +
+				"one server of a [pair](../setup/layouts.md#two-servers) goes on alone, " +
 				"or a failover or `recover` has [turned semi-sync off](../special/successor.md#acknowledgements). Bring a replica back. " +
 				"Until that replica has caught up, a failover between the servers of a pair is refused"},
 		{Code: "semi_sync_off", Verdict: LosesCommits,

@@ -68,7 +68,8 @@ func (k *checker) missing(p publication, w *write) (fault string) {
 	case p.before == s && (!s.cnf.readOnly || s.opened) && (s.wrote || !slices.ContainsFunc(holders, m.reaches)) && len(holders) > 0 &&
 		k.excuses(p1StartsWritable):
 		return "" // clients wrote to it before a monitor could probe it, or can while the monitor waits for a replica
-	case p.before != s && w.by != nil && !m.reaches(w.by) && w.unseenAcknowledger() && !m.sawReceived(w.by, w) && k.excusesReconnection(p1MissedReplica):
+	case p.before != s && w.by != nil && !m.reaches(w.by) && w.unseenAcknowledger() && !m.sawReceived(w.by, w) &&
+		k.excusesReconnection(p1MissedReplica):
 		return ""
 	case thrown && !k.truncated[w.gtid] && visibleAt+m.noticed() < m.local(thrownAt):
 		return s.name + " had received it and has discarded it"

@@ -336,5 +336,6 @@ func (j *copyJob) idle() bool { return j == nil || j.over || (j.m.gone && !j.all
 func (s *server) outrun() bool {
 	p := s.c.primary()
 	lacks := func(g gtid.GTID) bool { return !s.has(g) }
-	return s != p && !s.witness() && slices.ContainsFunc(p.log[:p.base], lacks) && !slices.ContainsFunc(s.log, func(g gtid.GTID) bool { return !p.has(g) })
+	own := func(g gtid.GTID) bool { return !p.has(g) }
+	return s != p && !s.witness() && slices.ContainsFunc(p.log[:p.base], lacks) && !slices.ContainsFunc(s.log, own)
 }

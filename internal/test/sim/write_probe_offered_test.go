@@ -19,7 +19,8 @@ func TestProbedPrimaryStaysOffered(t *testing.T) {
 	}
 }
 
-// After the failover of a pair that must not go on alone, commits wait for an acknowledgement. That is no reason to withdraw the new primary.
+// After the failover of a pair that must not go on alone, commits wait for an acknowledgement.
+// That is no reason to withdraw the new primary.
 func TestProbedPrimaryWithoutReplicaStaysOffered(t *testing.T) {
 	t.Parallel()
 	c := scripted(t, func(o *Options) {

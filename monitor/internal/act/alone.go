@@ -112,7 +112,8 @@ func (l *Leader) AllowWork(ctx context.Context, x *executor.Executor, server str
 		return "", false
 	}
 	if err := l.goAlone(ctx, x, why); err != nil {
-		return "commits will wait whenever " + server + " is stopped, because " + err.Error(), s.Servers[partner].Up() && l.planner.MayGoAlone(s)
+		worthRepeating = s.Servers[partner].Up() && l.planner.MayGoAlone(s)
+		return "commits will wait whenever " + server + " is stopped, because " + err.Error(), worthRepeating
 	}
 	return s.Primary.Current + " confirms commits alone, and cannot be replaced, until " + server + " is back and has caught up", false
 }

@@ -227,7 +227,9 @@ func (r AloneRow) Give(ctx context.Context, x *executor.Executor, server string)
 func (r AloneRow) copyTo(ctx context.Context, x *executor.Executor, servers []string) error {
 	alone, primary := r.st.state.Alone, x.Snapshot.Primary.Current
 	own := alone.Copy(primary)
-	lacking := slices.DeleteFunc(servers, func(server string) bool { return alone.Copy(server).Remembered || alone.Copy(server).Names == primary })
+	lacking := slices.DeleteFunc(servers, func(server string) bool {
+		return alone.Copy(server).Remembered || alone.Copy(server).Names == primary
+	})
 	if !own.Own() || own.Remembered || len(lacking) == 0 {
 		return nil
 	}
@@ -256,8 +258,10 @@ func (r AloneRow) End(ctx context.Context, x *executor.Executor) error {
 			rest = append(rest, c.On)
 		}
 	}
-	if len(r.swap(ctx, x, r.writable(s, first), "", version)) < len(first) || len(r.swap(ctx, x, r.writable(s, rest), "", version)) < len(rest) {
-		return errors.New("the table could not be written on every server")
+	for _, servers := range [][]string{first, rest} {
+		if len(r.swap(ctx, x, r.writable(s, servers), "", version)) < len(servers) {
+			return errors.New("the table could not be written on every server")
+		}
 	}
 	return nil
 }

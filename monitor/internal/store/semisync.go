@@ -111,7 +111,8 @@ func (r *semiSyncRow) reclaim(p *topology.Server) {
 
 func (r *semiSyncRow) record(p *topology.Server, session uint64) {
 	r.reclaim(p)
-	if !p.SemiSync.Known || r.st.env.Policy.LeaveSemiSync || !p.Writable() || r.st.state.SemiSync.LostBy(p, session) || r.st.state.WentAlone(p) {
+	offForNow := r.st.state.SemiSync.LostBy(p, session) || r.st.state.WentAlone(p)
+	if !p.SemiSync.Known || r.st.env.Policy.LeaveSemiSync || !p.Writable() || offForNow {
 		return
 	}
 	before := statetable.SemiSyncOf(r.st.state.SemiSync.server, r.st.state.SemiSync.Settings)

@@ -36,10 +36,10 @@ var aloneMutants = []mutant{
 	{"alone: the side that has confirmed wins after a partition", test{sim, "TestPairWithoutAThirdVote"}, []edit{
 		{"monitor/internal/advertise/choose.go", "\tc = m.preferAlone(s, c)\n", ""},
 	}},
-	{"alone: a restarted primary waits for a partner that may be the primary", test{sim, "TestRestartedPrimaryOfAPairWaitsForItsPartner"}, []edit{
+	{"alone: a restarted primary waits for a silent partner", test{sim, "TestRestartedPrimaryOfAPairWaitsForItsPartner"}, []edit{
 		{"internal/base/evidence/resume.go", `v.OK() && t.Unheard != ""`, "false"},
 	}},
-	{"alone: a stopped replica that passes for the primary proves itself anew", test{evidence, "TestStoppedReplicaPassesForThePrimary"}, []edit{
+	{"alone: a stopped replica proves itself anew", test{evidence, "TestStoppedReplicaPassesForThePrimary"}, []edit{
 		{"internal/base/evidence/ledger.go", "*s = entry{} //", "*s = entry{last: *sv} //"},
 	}},
 	{"alone: an explicit wait holds", test{sim, "TestPairWaits"}, []edit{
