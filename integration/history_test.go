@@ -33,12 +33,17 @@ func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {
 		until(t, m, 20*time.Second, "shows the history", func(monitor.View) bool { return reflect.DeepEqual(m.History(), berlin.History()) })
 		require.Empty(t, m.Operations(), "hooks and traces follow this list")
 	}
-	stored := func(servers ...int) {
+	only := func(i int) monitor.Config {
+		return configOf(c, slower, func(cfg *monitor.Config) { cfg.Servers = cfg.Servers[i : i+1] })
+	}
+	stored := func(primary string, servers ...int) {
 		t.Helper()
 		for _, i := range servers {
-			alone := configOf(c, slower, func(cfg *monitor.Config) { cfg.Servers = cfg.Servers[i : i+1] })
+			if c.Primary().MySQL() && serverName(i) != primary {
+				continue
+			}
 			until(t, berlin, 20*time.Second, serverName(i)+" has the history", func(monitor.View) bool {
-				list, err := monitor.ReadHistory(t.Context(), alone)
+				list, err := monitor.ReadHistory(t.Context(), only(i))
 				return err == nil && reflect.DeepEqual(list, berlin.History())
 			})
 		}
@@ -49,7 +54,7 @@ func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {
 	reply, err := berlin.Command(monitor.ContextWithRequester(t.Context(), who), to("s2"))
 	require.NoError(t, err)
 	own := endOf(t, berlin, reply.ID, 15*time.Second)
-	stored(0, 1, 2)
+	stored("s2", 0, 1, 2)
 	shows(watcher)
 	got := watcher.History()[0]
 	require.Equal(t, []string{reply.ID, operation.Done, "berlin", who}, []string{got.ID, got.Outcome, got.Monitor, got.RequestedBy})
@@ -57,16 +62,17 @@ func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {
 	_, err = watcher.Command(t.Context(), to("s1"))
 	require.ErrorContains(t, err, "the primary monitor is berlin")
 
-	// A server that is down during a failover gets the record later.
+	// A MariaDB server that is down during a failover gets the record later.
 	require.NoError(t, c.Servers[1].Kill())
 	v := until(t, berlin, 30*time.Second, "fails over", func(v monitor.View) bool { return v.Primary != nil && v.Primary.Name != "s2" })
 	endOfLast(t, berlin, operation.Failover)
-	stored(0, 2)
+	stored(v.Primary.Name, 0, 2)
 	direct, err := monitor.ReadHistory(t.Context(), configOf(c, slower))
 	require.NoError(t, err)
 	require.Equal(t, operation.Failover, direct[0].Kind)
+	require.Equal(t, reply.ID, direct[len(direct)-1].ID, "the switchover outlives the primary that it made")
 	require.NoError(t, c.Servers[1].Restart(t.Context(), readOnlyFlag))
-	stored(1)
+	stored(v.Primary.Name, 1)
 	for _, s := range c.Servers {
 		after, err := s.GTID(t.Context())
 		require.NoError(t, err)
@@ -74,6 +80,10 @@ func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {
 	}
 	if c.Primary().MySQL() {
 		sealed(t, berlin, c, v.Primary.Name)
+		bystander := map[string]int{"s1": 2, "s3": 0}[v.Primary.Name]
+		list, err := monitor.ReadHistory(t.Context(), only(bystander))
+		require.NoError(t, err)
+		require.Empty(t, list, "super_read_only is never turned off for the history")
 	}
 
 	berlin.stop()

@@ -12,8 +12,6 @@ type access struct {
 	write bool
 	// session must still hold the server lock when the write arrives; zero for no such condition.
 	session uint64
-	// unseal turns super_read_only off for the write.
-	unseal bool
 }
 
 // situation is what, besides the snapshot, decides about writes.
@@ -31,19 +29,19 @@ func accessTo(s *snapshot.Snapshot, i int, in situation) access {
 	if !in.operates || in.busy || sv.Rebuilding != "" {
 		return access{}
 	}
+	if sv.Flavor == topology.MySQL && !sv.Writable() {
+		return access{} // the write would have to turn super_read_only off, which lets privileged clients write too
+	}
 	if s.Election.Role != election.Primary {
 		// Only this monitor knows the operation that it abandoned with the majority. The primary monitor copies it on.
 		return access{write: in.unsaved && sv.Name == s.Primary.Advertised && sv.Writable()}
 	}
-	a := access{write: true, unseal: sv.SuperReadOnly == topology.Yes}
+	a := access{write: true}
 	if !s.Lockless() {
 		if s.Rows[i].ServerLock.State != locks.Self {
 			return access{}
 		}
 		a.session = s.Rows[i].Session
-	}
-	if p, _ := s.Current(); a.unseal && (p == nil || !p.Up() || !p.Writable()) {
-		return access{} // a server is about to be made writable, and restoring super_read_only could undo that
 	}
 	return a
 }

@@ -1,6 +1,9 @@
 // Package history shares the operations that have ended through an unreplicated table on every server. All its
 // queries run in the background on side connections, and no decision depends on them.
 //
+// A read-only MySQL server is read and never written. It gets the entries that it lacks when it has become the primary. Every
+// monitor reads all copies in turn and keeps their entries, so these outlive the primary unless all monitors stop as well.
+//
 // If a monitor dies during a switchover, before the promotion, the next primary monitor lists that switchover as abandoned.
 // After the promotion, it completes the switchover under the same ID.
 package history
@@ -43,7 +46,6 @@ type History struct {
 	primary   string
 	nextPoll  time.Duration
 	turn      int
-	gate      allowance.Gate
 }
 
 // serverCopy is what is known about the table of one server.
@@ -51,7 +53,7 @@ type serverCopy struct {
 	slots slots
 	// current is false if the copy is due to be read; complete is true if it has all entries.
 	current, complete bool
-	failing, unsealed bool
+	failing           bool
 	retryAt           time.Duration
 	visit             *visit
 }
@@ -106,14 +108,6 @@ func (h *History) learn(found []entry) {
 
 func (h *History) table() Table { return Table{h.env.Policy.StateSchema, h.env.Cluster} }
 
-// Annotate hides that a write in progress has turned super_read_only off, so that no repair interrupts it.
-func (h *History) Annotate(sv *topology.Server) {
-	v := h.copies[slices.Index(h.env.Servers, sv.Name)].visit
-	if v != nil && v.access.unseal && !v.withdrawn.Load() && sv.ReadOnly == topology.Yes {
-		sv.SuperReadOnly = topology.Yes
-	}
-}
-
 // Yield cancels the writes that have not been sent yet.
 func (h *History) Yield() {
 	for i := range h.copies {
@@ -149,12 +143,11 @@ func (h *History) Poll(ctx context.Context, fleet *executor.Fleet, s *snapshot.S
 		if c.visit != nil || in.busy || now < c.retryAt {
 			continue
 		}
-		c.unsealed = c.unsealed && !sv.Writable() && !sv.Sealed() && sv.Rebuilding == ""
 		if c.complete {
 			a = access{}
 		}
-		if !c.current || a.write || c.unsealed {
-			h.start(ctx, fleet, i, a, h.gate.Preflight(sv, nil, h.table().name(), allowance.Routine))
+		if !c.current || a.write {
+			h.start(ctx, fleet, i, a)
 		}
 	}
 }
@@ -170,11 +163,11 @@ func (h *History) nextTurn(s *snapshot.Snapshot) int {
 	return h.turn
 }
 
-func (h *History) start(ctx context.Context, fleet *executor.Fleet, i int, a access, preflight allowance.Preflight) {
+func (h *History) start(ctx context.Context, fleet *executor.Fleet, i int, a access) {
 	c := &h.copies[i]
 	v := &visit{
 		fleet: fleet, table: h.table(), server: h.env.Servers[i], access: a, timeout: h.env.Timing.Timeout + serverWaits,
-		known: h.entries, seen: c.slots, unsealed: c.unsealed, preflight: preflight,
+		known: h.entries, seen: c.slots,
 	}
 	c.visit, v.task = v, task.Go(ctx, func() { v.run(allowance.For(ctx, allowance.Check)) })
 }
@@ -185,7 +178,7 @@ func (h *History) collect() {
 		if v == nil || !v.done.Load() {
 			continue
 		}
-		c.visit, c.current, c.unsealed = nil, v.err == nil, v.unsealed
+		c.visit, c.current = nil, v.err == nil
 		if v.err == nil {
 			if v.emptied() {
 				c.retryAt = h.env.Clock.Now() + statetable.RestoreGrace
@@ -199,7 +192,7 @@ func (h *History) collect() {
 }
 
 func (h *History) failed(c *serverCopy, v *visit) {
-	if c.retryAt = h.env.Clock.Now() + retryInterval; denied(v.err) && !v.unsealed {
+	if c.retryAt = h.env.Clock.Now() + retryInterval; denied(v.err) {
 		c.retryAt = h.env.Clock.Now() + deniedInterval
 	}
 	if v.access.write && !c.failing && !v.withdrawn.Load() {
@@ -214,7 +207,7 @@ func (h *History) failed(c *serverCopy, v *visit) {
 func (h *History) Close(ctx context.Context, fleet *executor.Fleet) {
 	h.wait()
 	if i := slices.Index(h.env.Servers, h.primary); i >= 0 && len(h.unsaved) > 0 && h.table().Enabled() {
-		h.start(context.WithoutCancel(ctx), fleet, i, access{write: true}, nil)
+		h.start(context.WithoutCancel(ctx), fleet, i, access{write: true})
 		h.wait()
 	}
 }

@@ -31,7 +31,6 @@ func (w *Watcher) check(ctx context.Context, fleet *executor.Fleet, probes []top
 		sv.Witness = members.IsWitness(sv, servers)
 		w.Members.Annotate(sv)
 		w.Runner.Annotate(sv, now)
-		w.Runner.Shared.Annotate(sv)
 		w.Failover.Annotate(sv)
 	}
 	topology.MarkDuplicates(servers)
