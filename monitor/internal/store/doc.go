@@ -8,6 +8,9 @@
 // versions of Lockstep read them, so the name and the JSON of a released row must not change. A monitor ignores a row that it does
 // not know.
 //
+// A write on a read-only MySQL server turns super_read_only off, so sparing.go leaves out those that no failover depends on.
+// A write always carries all rows: the copy may have been replaced since it was read.
+//
 // # The primary and its predecessors
 //
 // The recorded primary is the server that the row "primary" names. That row can lag behind a promotion. The table has three words

@@ -1,6 +1,9 @@
 package store
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
 
 // Handoff is the primary that a primary monitor advertised when it stopped. It lets the next one advertise that server at once.
 type Handoff struct {
@@ -20,6 +23,13 @@ type HandoffRow struct{ single[storedHandoff] }
 
 func (r *HandoffRow) apply(v storedHandoff, at time.Duration) {
 	r.st.state.Handoff = Handoff{v.Server, at, time.Duration(v.SettleMS) * time.Millisecond}
+}
+
+// namesNoServer reports whether a copy has no handoff to clear. It need not get one: a handoff helps only while the primary
+// answers, and the primary's own copy has it.
+func namesNoServer(held string) bool {
+	var v storedHandoff
+	return json.Unmarshal([]byte(held), &v) != nil || v.Server == ""
 }
 
 // Record records that this monitor stops while it advertises a server. With silent_primary_delay that proves

@@ -99,8 +99,14 @@ func (st *Store) merge(found map[string]map[string]row, operating bool) {
 	for server, rows := range found {
 		st.markCurrent(server)
 		for name, r := range st.rows {
-			if rows[name].version < r.version {
-				st.markStale(server, name, rows[name].value)
+			held := rows[name]
+			if held.version >= r.version {
+				continue
+			}
+			if k, _ := st.kindOf(name); k.harmless != nil && k.harmless(held.value) {
+				st.lacksOptional[server] = true
+			} else {
+				st.markStale(server, name, held.value)
 			}
 		}
 	}

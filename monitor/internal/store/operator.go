@@ -42,8 +42,13 @@ func (r *PauseRow) apply(v statetable.Pause, at time.Duration) {
 	r.st.state.Paused, r.st.state.PauseTerms = v.Paused, v.From(at)
 }
 
-// Set pauses automatic operations without terms, or resumes them.
-func (r *PauseRow) Set(on bool) { r.set(statetable.Pause{Paused: on}) }
+// Set pauses automatic operations without terms, or resumes them. Even a repeated pause is stored, because
+// evidence.PlannedStop takes its version to be newer than any backup.
+func (r *PauseRow) Set(on bool) {
+	if v := (statetable.Pause{Paused: on}); on || !repeats(r.st, r.name, v) {
+		r.set(v)
+	}
+}
 
 // Begin pauses automatic operations. The terms replace those of an earlier pause.
 func (r *PauseRow) Begin(t Terms) { r.set(statetable.Pause{Paused: true, Terms: t}) }
@@ -59,8 +64,10 @@ func (r *OverrideRows) apply(server string, o Override, at time.Duration) {
 	r.st.state.Overrides[server] = o
 }
 
-// Set replaces the run-time settings of a server.
+// Set replaces the run-time settings of a server. A time limit counts from the row's time, so it is never a repetition.
 func (r *OverrideRows) Set(server string, o Override) {
 	o.Terms = o.Terms.Rest(r.st.env.Clock.Now())
-	r.set(server, o)
+	if o.Terms.Limited() || !repeats(r.st, r.prefix+server, o) {
+		r.set(server, o)
+	}
 }

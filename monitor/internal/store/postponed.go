@@ -48,6 +48,7 @@ func (st *Store) markStale(server, row, held string) {
 func (st *Store) markCurrent(server string) {
 	delete(st.stale, server)
 	delete(st.lacks, server)
+	delete(st.lacksOptional, server)
 }
 
 // urgency is that of the next write to a server. Unless the primary stores a postponed row, that might be stored nowhere.

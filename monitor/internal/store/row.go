@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 )
 
 // trait says how the table treats a kind of row.
@@ -34,6 +36,8 @@ type kind struct {
 	decode    func(server string, r row) error
 	// suffices may be nil; see criticalUnless.
 	suffices func(held string) bool
+	// harmless is nil unless the row is optional; see optionalIf.
+	harmless func(held string) bool
 }
 
 // kindOf returns the kind of a row and the server in its name. A row of a newer release has the zero kind.
@@ -58,6 +62,14 @@ func (st *Store) apply(name string, r row, operating bool) error {
 		return nil
 	}
 	return k.decode(server, r)
+}
+
+func encode(value any) string {
+	b, err := json.Marshal(value)
+	if err != nil {
+		panic(err) // every row type can be marshalled
+	}
+	return statetable.ASCII(b)
 }
 
 func decode[T any](r row, use func(T)) error {

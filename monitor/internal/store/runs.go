@@ -35,6 +35,9 @@ func (r *runsRow) apply(runs map[string]storedRun, at time.Duration) {
 	}
 }
 
+// hasRuns reports whether a copy has the row. It came with the copy's other rows, so it is as new as those.
+func hasRuns(held string) bool { return held != "" }
+
 // annotate corrects the start of a server whose clock has hidden its restart.
 func (r *runsRow) annotate(sv *topology.Server) {
 	if sv.Up() && sv.StartTime != 0 {
