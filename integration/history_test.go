@@ -94,3 +94,16 @@ func sharesHistory(t *testing.T, c *testdb.Cluster, readOnlyFlag string) {
 	}))
 	require.ErrorContains(t, err, "grant it SELECT ON `lockstep`.*")
 }
+
+// TestMySQLReplicaGetsTheHistoryTable: a logged statement that reads the primary's table would stop a replica without one.
+func TestMySQLReplicaGetsTheHistoryTable(t *testing.T) {
+	t.Parallel()
+	c := preparedMySQL(t, 3)
+	c.Primary().MustExec(t, "DROP DATABASE lockstep")
+	require.NoError(t, c.WaitSync(t.Context()))
+	m := leader(t, configOf(c, slower))
+	untilServers(t, m, 20*time.Second, "s2 has the table", func(t testing.TB) bool {
+		const tables = "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA='lockstep' AND TABLE_NAME='history'"
+		return c.Servers[1].MustQuery(t, tables) == "1"
+	})
+}
