@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -61,6 +62,48 @@ func TestReplicaOfAnEarlierPrimaryIsNotMostAdvanced(t *testing.T) {
 	p, err := PlanFailover(c, policy(), Request{Force: true})
 	require.NoError(t, err)
 	require.Equal(t, "s2", p.To)
+}
+
+// unseen returns a server that has never answered.
+func unseen(n int) topology.Server {
+	s := server(n, down)
+	return topology.Server{Settings: s.Settings, Evidence: s.Evidence}
+}
+
+// restartedWith returns a replica of s1 that has not connected since its restart.
+func restartedWith(n int, history string) topology.Server {
+	last := state(history).Position().String()
+	return replica(n, 1, applied(last), received(last), lost, func(s *topology.Server) {
+		s.BinlogState, s.BinlogPos = state(history), position(last)
+		s.Replication[0].SourceServerID, s.Replication[0].ReadFile = 0, ""
+	})
+}
+
+// TestForcedFailoverAfterRestartsPicksNoSideOfAFork: the primary s1 was never seen, and no channel shows its ID.
+func TestForcedFailoverAfterRestartsPicksNoSideOfAFork(t *testing.T) {
+	t.Parallel()
+	plan := func(r Request, history2, history3 string) (Plan, error) {
+		return PlanFailover(cluster(unseen(1), restartedWith(2, history2), restartedWith(3, history3)), policy(), r)
+	}
+
+	_, err := plan(Request{Force: true}, "0-2-16,0-1-21", "0-2-36")
+	var refused *operation.RefusedError
+	require.ErrorAs(t, err, &refused)
+	require.Equal(t, []operation.Refusal{{Code: "diverged",
+		Text: "the replicas have different histories, and it is not known which has the last writes of s1: " +
+			"s2 has 0-1-21 and has logged 0-2-16,0-1-21; s3 has 0-2-36",
+		Remedy: "start s1 again; or compare the replicas, and name the one to keep: lockstepctl failover SERVER --force"}}, refused.Refusals)
+
+	for _, name := range []string{"s2", "s3"} {
+		p, err := plan(Request{To: name, Force: true}, "0-2-16,0-1-21", "0-2-36")
+		require.NoError(t, err, name)
+		require.Equal(t, name, p.To)
+	}
+	for _, lagging := range []string{"0-2-10", "0-2-16", "0-2-16,0-1-20", "0-1-20", "0-2-16,0-1-21"} {
+		p, err := plan(Request{Force: true}, "0-2-16,0-1-21", lagging)
+		require.NoError(t, err, lagging)
+		require.Equal(t, "s2", p.To, lagging)
+	}
 }
 
 // TestFormerPrimaryReusesNoGTID: a crash has cut 0-2-101 from s2. Its successor s1 had applied that, and has failed too.

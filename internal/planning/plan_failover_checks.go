@@ -3,11 +3,13 @@ package planning
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // chooseSuccessor chooses the successor and its donor, and collects the refusals against them.
@@ -73,12 +75,22 @@ func (f *failoverPlanner) chooseWithoutCatchUp(candidates []candidate) successio
 		ranking.Best, ranking.Reason = continuing.Best, continuing.Reason
 	}
 	name, reason := ranking.Best, ranking.Reason
+	eligible := slices.DeleteFunc(f.c.Graph.Replicas(f.c.Primary, false), func(i int) bool { return candidates[i].grade == ineligible })
 	switch {
+	case f.r.To == "" && name != "" && f.undecided(eligible, f.c.Index(name)):
+		name = ""
+		f.k.refuse("diverged",
+			"start "+f.from.Name+" again; or compare the replicas, and name the one to keep: lockstepctl failover SERVER --force",
+			"the replicas have different histories, and it is not known which has the last writes of %s: %s",
+			f.from.Name, f.holdings(eligible))
 	case f.r.To != "" && f.r.To != name:
 		name, reason = f.r.To, "named by an operator"
 		f.checkNamed(ranking, name)
 	case name == "" && f.refuseForRival():
 	case name == "":
+		if len(eligible) > 1 { // none of them has all transactions
+			ranking.Reason += " (" + f.holdings(eligible) + ")"
+		}
 		f.k.noCandidate(ranking, candidates, f.wayWithoutGTIDs())
 	}
 	i := f.c.Index(name)
@@ -97,6 +109,30 @@ func (f *failoverPlanner) withoutForks(candidates []candidate) []candidate {
 		}
 	}
 	return kept
+}
+
+// undecided reports whether the best replica and another each have transactions that the other lacks, and nothing shows that the
+// best one continues the failed primary. A higher GTID number does not show that, and a restart erases the primary's ID from a channel.
+func (f *failoverPlanner) undecided(replicas []int, best int) bool {
+	facts := f.c.Facts()
+	return slices.ContainsFunc(replicas, func(other int) bool {
+		diverged := facts.Behind(best, other) && facts.Behind(other, best)
+		return diverged && (!facts.Forked(other, best) || facts.Forked(best, other))
+	})
+}
+
+// holdings describes the transactions of direct replicas. Unlike a position, a binary log shows how far each server has written.
+func (f *failoverPlanner) holdings(replicas []int) string {
+	texts := make([]string, len(replicas))
+	for n, i := range replicas {
+		s := &f.c.Servers[i]
+		have := gtid.Progress{Received: f.c.linkFrom(i, f.c.Primary).Received, Applied: s.CurrentPos}.Have().String()
+		texts[n] = s.Name + " has " + cmp.Or(have, "no transaction")
+		if logged := s.BinlogState.String(); logged != "" && logged != have {
+			texts[n] += " and has logged " + logged
+		}
+	}
+	return strings.Join(texts, "; ")
 }
 
 // checkNamed checks the operator's choice against the ranking.

@@ -156,6 +156,10 @@ func refusals() map[string]refused {
 			forced: true, plan: true},
 		"failover to one of two that parted": {kind: operation.Failover, code: "diverged", servers: list(dead, parted, replica(3, 1,
 			lost, received("0-1-101"), applied("0-1-101"))), to: "s3", text: "promoting s3 loses transactions", forced: true, plan: true},
+		"failover to either of two that parted": {kind: operation.Failover, code: "no_candidate", servers: list(dead, parted, replica(3, 1,
+			lost, received("0-1-101"), applied("0-1-101"))), text: "; s3 has 0-1-101"},
+		"failover to either side of a fork": {kind: operation.Failover, code: "diverged", text: "s2 has 0-1-21 and has logged",
+			servers: list(unseen(1), restartedWith(2, "0-2-16,0-1-21"), restartedWith(3, "0-2-36"))},
 
 		"switchover without an account": {kind: operation.Switchover, code: "no_replication_user",
 			servers: list(server(1), replica(2, 1)), policy: noAccount, text: "no replication account is configured"},
