@@ -61,6 +61,59 @@ func TestWhichFilterChangesMakeASuspect(t *testing.T) {
 	}
 }
 
+func TestFilterOnAnIdleCluster(t *testing.T) {
+	t.Parallel()
+	const a = "replicate_ignore_db=a"
+	none, own, shared := [3]string{}, [3]string{1: a}, [3]string{a, a, a}
+	at := func(position string, rules [3]string, changes ...func(*topology.Server)) *snapshot.Snapshot {
+		applied, err := gtid.ParsePosition(position)
+		require.NoError(t, err)
+		s := filtering(rules)
+		for i := range s.Servers {
+			s.Servers[i].CurrentPos = applied
+		}
+		for _, change := range changes {
+			change(&s.Servers[1])
+		}
+		return s
+	}
+	unread := func(s *topology.Server) { s.Apply.Known = false }
+	rebuilding := func(s *topology.Server) { s.Rebuilding = "it is being rebuilt" }
+	withoutGTIDs := func(s *topology.Server) { s.GTIDMode = "OFF" }
+	for name, tc := range map[string]struct {
+		// watched is what the monitor saw before it led, or nil.
+		watched, led *snapshot.Snapshot
+		suspect      bool
+	}{
+		"there at first sight":         {nil, at("0-1-5", own), true},
+		"there before a takeover":      {at("0-1-5", own), at("0-1-5", own), true},
+		"added since the last write":   {at("0-1-5", none), at("0-1-5", own), false},
+		"added before the last write":  {at("0-1-4", none), at("0-1-5", own), true},
+		"perhaps among unread options": {at("0-1-5", none, unread), at("0-1-5", own), true},
+		"on an empty server":           {nil, at("", own), false},
+		"on a server without GTIDs":    {nil, at("", own, withoutGTIDs), true},
+		"on a new copy":                {at("0-1-5", own, rebuilding), at("0-1-5", own), false},
+		"shared":                       {nil, at("0-1-5", shared), false},
+	} {
+		st := New(snapshottest.Env())
+		if tc.watched != nil {
+			st.Suspects.WatchFilters(tc.watched)
+		}
+		st.Suspects.WatchFilters(tc.led)
+		st.Suspects.ObserveFilters(tc.led)
+		require.False(t, st.Suspects.Has("s2"), name)
+
+		st, removed := successorOf(st), at("0-1-5", none)
+		st.Suspects.WatchFilters(removed)
+		st.Suspects.ObserveFilters(removed)
+		require.Equal(t, tc.suspect, st.Suspects.Has("s2"), name)
+
+		st.Suspects.Set("s2", false)
+		st.Suspects.ObserveFilters(removed)
+		require.Empty(t, st.Suspects.value, "%s: a rebuild or a forced rejoin ends it", name)
+	}
+}
+
 // afterWriteOnS3 returns a store that has seen s3 apply a transaction.
 func afterWriteOnS3(t *testing.T, s *snapshot.Snapshot) *Store {
 	t.Helper()
