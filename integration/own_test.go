@@ -226,6 +226,7 @@ func TestEventsOfAFailoverThatWasCutShort(t *testing.T) {
 	accepted(t, first, monitor.Command{Action: monitor.ActPromotion, Server: "s2", Value: "prefer"})
 	second := start(t, configOf(c, named("second")))
 	until(t, second, 5*time.Second, "follows", offers("s1"))
+	awaitEventRecord(t, c)
 	require.NoError(t, c.Primary().Kill())
 	enabled := func(t testing.TB) string {
 		return s2.MustQuery(t, "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS='ENABLED'")

@@ -191,7 +191,7 @@ func TestConnectionsOfALostServer(t *testing.T) {
 func enable(t *testing.T, f *fake, name string, enabled []dialect.Event) error {
 	t.Helper()
 	server, mover := *f.server(name), eventMover{journal: newJournal(&operation.Record{}, f)}
-	mover.enabled = enabled
+	mover.enabled, mover.recorded.Primary = enabled, name
 	step := enableEvents(server)
 	mover.journal.begin(f, step)
 	for {

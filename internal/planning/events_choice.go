@@ -28,38 +28,56 @@ type eventChoice struct {
 	warnings []string
 }
 
-// choose leaves an event disabled if a late statement may have disabled it: a missed run can be made up for.
+// choose leaves an event disabled unless it is known to have been enabled: a missed run can be made up for.
 func (k eventKnowledge) choose(events []reconcile.Event) (c eventChoice) {
-	var unknown, altered []string
+	var overdue, altered, unknown, omitted []dialect.Event
 	waiting, ran := eventSet(mariadb.ToEnable(plainEvents(events), nil)), eventSet(k.enabled)
 	for _, e := range events {
-		id, name, past := [2]string{e.Schema, e.Name}, e.Schema+"."+e.Name, k.recorded.Past(e, k.former)
+		id, past := [2]string{e.Schema, e.Name}, k.recorded.Past(e, k.former)
 		switch {
 		case !waiting[id]:
 		case ran[id], k.enabled == nil && k.wanted != nil && !slices.Contains(k.wanted.Disabled, id):
 			c.enable = append(c.enable, e.Event)
 		case k.enabled != nil, k.wanted != nil, past == reconcile.EventDisabled:
-			c.left = append(c.left, name)
+			c.left = append(c.left, e.Schema+"."+e.Name)
 		case e.Overdue:
-			c.warnings = append(c.warnings,
-				fmt.Sprintf("the event %s is overdue and may have run on the former primary: it is left disabled", name))
+			overdue = append(overdue, e.Event)
 		case past == reconcile.EventAltered:
-			altered = append(altered, name)
+			altered = append(altered, e.Event)
 		case past == reconcile.EventUnknown:
-			c.enable, unknown = append(c.enable, e.Event), append(unknown, name)
+			unknown = append(unknown, e.Event)
+		case past == reconcile.EventOmitted:
+			c.enable, omitted = append(c.enable, e.Event), append(omitted, e.Event)
 		default:
 			c.enable = append(c.enable, e.Event)
 		}
 	}
-	if len(altered) > 0 {
-		c.warnings = append(c.warnings, "these events are left disabled, because they may have changed since they were last recorded: "+
-			some(altered, ", ")+"; enable those that should run")
-	}
-	if len(unknown) > 0 {
-		c.warnings = append(c.warnings, "these events are enabled, although their status on the former primary is unknown: "+
-			some(unknown, ", ")+"; disable those that must not run")
+	c.warnOfDisabled(overdue, "they are overdue and may have run on the former primary")
+	c.warnOfDisabled(altered, "they may have changed since they were last recorded")
+	c.warnOfDisabled(unknown, "their status on the former primary is unknown")
+	if len(omitted) > 0 {
+		c.warnings = append(c.warnings, "these events are enabled, although they are newer than the record of an earlier release: "+
+			eventNames(omitted)+"; disable those that must not run")
 	}
 	return c
+}
+
+// warnOfDisabled names the definer in the remedy, because ALTER EVENT would otherwise give the event the operator's privileges.
+func (c *eventChoice) warnOfDisabled(events []dialect.Event, why string) {
+	if len(events) == 0 {
+		return
+	}
+	c.warnings = append(c.warnings, fmt.Sprintf("these events are left disabled, because %s: %s; "+
+		"enable those that should run, each with its own definer, as in ALTER DEFINER=%s EVENT %s ENABLE",
+		why, eventNames(events), events[0].DefinerSQL(), events[0].NameSQL()))
+}
+
+func eventNames(events []dialect.Event) string {
+	names := make([]string, len(events))
+	for i, e := range events {
+		names[i] = e.Schema + "." + e.Name
+	}
+	return some(names, ", ")
 }
 
 func plainEvents(events []reconcile.Event) []dialect.Event {

@@ -163,13 +163,15 @@ func TestEventsOfADeadPrimary(t *testing.T) {
 	late := event("late", "SLAVESIDE_DISABLED")
 	late.Overdue = true
 	f.events["s2"] = []mariadb.Event{event("a", "SLAVESIDE_DISABLED"), event("b", "DISABLED"), late, event("c", "ENABLED")}
+	remedy := "; enable those that should run, each with its own definer, as in ALTER DEFINER=`root`@`localhost` EVENT "
 	f.drive(run, nil)
 	require.Equal(t, operation.Done, run.Record.Outcome)
 	require.Equal(t, []string{
-		"s2: the event db.late is overdue and may have run on the former primary: it is left disabled",
-		"s2: these events are enabled, although their status on the former primary is unknown: db.a; disable those that must not run",
+		"s2: these events are left disabled, because they are overdue and may have run on the former primary: db.late" +
+			remedy + "`db`.`late` ENABLE",
+		"s2: these events are left disabled, because their status on the former primary is unknown: db.a" + remedy + "`db`.`a` ENABLE",
 	}, run.Record.Warnings)
-	require.Equal(t, []mariadb.Event{event("a", "ENABLED"), event("b", "DISABLED"), late, event("c", "ENABLED")}, f.events["s2"])
+	require.Equal(t, []mariadb.Event{event("a", "SLAVESIDE_DISABLED"), event("b", "DISABLED"), late, event("c", "ENABLED")}, f.events["s2"])
 }
 
 // TestEventsThatFail: one that cannot be altered stops neither the others nor the

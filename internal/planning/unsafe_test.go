@@ -231,7 +231,7 @@ func TestSlowEvents(t *testing.T) {
 	t.Run("replicas do not wait", func(t *testing.T) {
 		t.Parallel()
 		f, run := turned(t, policy())
-		f.events["s2"] = many("SLAVESIDE_DISABLED")
+		f.events["s2"], run.events.recorded.Primary = many("SLAVESIDE_DISABLED"), "s1"
 		f.drive(run, nil)
 		follow := slices.IndexFunc(f.log, func(l string) bool { return strings.Contains(l, "CHANGE MASTER 10.0.0.2") })
 		enable := slices.IndexFunc(f.log, func(l string) bool { return strings.HasSuffix(l, " ENABLE") })

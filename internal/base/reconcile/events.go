@@ -13,7 +13,11 @@ import (
 // ListEvents is mariadb.EventsStatement with the last change of each event. Replication gives every event the same status,
 // but it keeps the time and the server of that change.
 var ListEvents = strings.Replace(mariadb.EventsStatement, " FROM ", ", ORIGINATOR, @@server_id AS OWN_ID,"+
-	" FLOOR(UNIX_TIMESTAMP(LAST_ALTERED)) AS CHANGED_AT, LAST_ALTERED<>CREATED AS ALTERED FROM ", 1)
+	" FLOOR(UNIX_TIMESTAMP(LAST_ALTERED)) AS CHANGED_AT, UNIX_TIMESTAMP() AS LISTED_AT, LAST_ALTERED<>CREATED AS ALTERED FROM ", 1)
+
+// CountEventChanges shows counters that rise with each statement that can set an event's status. Unlike ListEvents, it needs no
+// temporary table on disk.
+const CountEventChanges = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_create_event', 'Com_alter_event')"
 
 // maxDisabledEvents is how many digests fit into a row of the state table.
 const maxDisabledEvents = 5000
@@ -25,6 +29,8 @@ type Event struct {
 	changedAt, changedBy, listedBy uint64
 	// altered is false if that change has created the event.
 	altered bool
+	// fresh is set if that change was made in the second of the listing, so that a later change can bear the same time.
+	fresh bool
 }
 
 // ParseEvents reads the result of ListEvents.
@@ -37,6 +43,8 @@ func ParseEvents(t *sqlrows.Table) ([]Event, error) {
 		e.changedAt, _, _ = row.Uint("CHANGED_AT")
 		e.changedBy, _, _ = row.Uint("ORIGINATOR")
 		e.listedBy, _, _ = row.Uint("OWN_ID")
+		listedAt, _, _ := row.Uint("LISTED_AT")
+		e.fresh = e.changedAt == listedAt
 	}
 	return events, err
 }
@@ -56,16 +64,19 @@ type EventRecord struct {
 	Newest uint64 `json:"newest,omitempty"`
 	// Disabled has the sorted digests of the events' names.
 	Disabled []string `json:"disabled,omitempty"`
+	// Prompt is false in a record of 0.10.0 or earlier, which leaves out the enabled events of up to ten minutes.
+	Prompt bool `json:"prompt,omitempty"`
 }
 
 // Next returns the record of a primary on which no events are left to enable.
 func (r EventRecord) Next(primary string, events []Event) (next EventRecord) {
 	if len(events) == 0 {
+		r.Prompt = r.Primary != ""
 		return r // an account that has lost the privilege EVENT sees none either
 	}
 	for _, e := range events {
-		next.Primary, next.ServerID = primary, e.listedBy
-		if e.changedLocally() {
+		next.Primary, next.ServerID, next.Prompt = primary, e.listedBy, true
+		if e.changedLocally() && !e.fresh {
 			next.Newest = max(next.Newest, e.changedAt)
 		}
 		if e.Status != "ENABLED" {
@@ -79,12 +90,15 @@ func (r EventRecord) Next(primary string, events []Event) (next EventRecord) {
 	return next
 }
 
-// Suffices reports whether a record lacks at most the creation of enabled events, which a failover enables in any case.
-func (r EventRecord) Suffices(primary string, events []Event) bool {
-	next := r.Next(primary, events)
+// LacksOnlyCreations reports whether a record lacks at most the creation of enabled events.
+func (r EventRecord) LacksOnlyCreations(primary string, events []Event) bool {
 	alteredSince := func(e Event) bool { return e.altered && e.changedLocally() && e.changedAt > r.Newest }
-	sameServer := next.Primary == r.Primary && next.ServerID == r.ServerID
-	return sameServer && slices.Equal(next.Disabled, r.Disabled) && !slices.ContainsFunc(events, alteredSince)
+	return r.Agrees(r.Next(primary, events)) && !slices.ContainsFunc(events, alteredSince)
+}
+
+// Agrees reports whether two records differ at most in Newest.
+func (r EventRecord) Agrees(other EventRecord) bool {
+	return r.Primary == other.Primary && r.ServerID == other.ServerID && r.Prompt == other.Prompt && slices.Equal(r.Disabled, other.Disabled)
 }
 
 func (r EventRecord) lists(e Event) bool {
@@ -104,6 +118,8 @@ const (
 	EventDisabled
 	// EventAltered means that a statement after the record may have enabled or disabled it.
 	EventAltered
+	// EventOmitted means that it is newer than a record that would list it within seconds if it were disabled, but not otherwise.
+	EventOmitted
 )
 
 // Past judges an event of a new primary. former is the primary that it has replaced.
@@ -120,6 +136,8 @@ func (r EventRecord) Past(e Event, former string) EventPast {
 		return EventAltered
 	case listed:
 		return EventDisabled
+	case newer && !r.Prompt && r.Primary == former:
+		return EventOmitted
 	case doubtful:
 		return EventUnknown
 	}

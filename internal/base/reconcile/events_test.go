@@ -13,7 +13,7 @@ import (
 const replicaSide = "SLAVESIDE_DISABLED"
 
 func alteredEvent(name, status string, at, by, listedBy uint64) Event {
-	return Event{mariadb.Event{Schema: "app", Name: name, Status: status}, at, by, listedBy, true}
+	return Event{mariadb.Event{Schema: "app", Name: name, Status: status}, at, by, listedBy, true, false}
 }
 
 func TestPastOfAnEvent(t *testing.T) {
@@ -66,11 +66,35 @@ func TestEventRecordFitsIntoItsRow(t *testing.T) {
 func TestOnlyANewEnabledEventCanWaitForItsRecord(t *testing.T) {
 	old := alteredEvent("old", "ENABLED", 10, 1, 1)
 	record := EventRecord{}.Next("s1", []Event{old})
-	require.False(t, record.Suffices("s2", []Event{old}))
+	require.False(t, record.LacksOnlyCreations("s2", []Event{old}))
 	for _, status := range []string{"ENABLED", "DISABLED"} {
 		e := alteredEvent("new", status, 20, 1, 1)
-		require.False(t, record.Suffices("s1", []Event{old, e}), status)
+		require.False(t, record.LacksOnlyCreations("s1", []Event{old, e}), status)
 		e.altered = false
-		require.Equal(t, status == "ENABLED", record.Suffices("s1", []Event{old, e}), status)
+		require.Equal(t, status == "ENABLED", record.LacksOnlyCreations("s1", []Event{old, e}), status)
+	}
+}
+
+func TestEventCreatedInTheSecondOfTheRecordIsUnknown(t *testing.T) {
+	seen := alteredEvent("seen", "ENABLED", 10, 1, 1)
+	seen.fresh = true
+	unseen := alteredEvent("unseen", replicaSide, 10, 1, 2)
+	unseen.altered = false
+	require.Equal(t, EventUnknown, EventRecord{}.Next("s1", []Event{seen}).Past(unseen, "s1"))
+}
+
+func TestRecordOfAnEarlierRelease(t *testing.T) {
+	var record EventRecord
+	require.NoError(t, json.Unmarshal([]byte(`{"primary":"s1","server_id":1,"newest":10}`), &record))
+	old, created := alteredEvent("old", replicaSide, 10, 1, 2), alteredEvent("new", replicaSide, 20, 1, 2)
+	require.Equal(t, EventRan, record.Past(old, "s1"))
+	require.Equal(t, EventAltered, record.Past(created, "s1"))
+	created.altered = false
+	require.Equal(t, EventOmitted, record.Past(created, "s1"))
+	require.Equal(t, EventUnknown, record.Past(created, "s3"))
+
+	for _, events := range [][]Event{nil, {alteredEvent("old", "ENABLED", 10, 1, 1)}} {
+		require.False(t, record.LacksOnlyCreations("s1", events), "the first list replaces it")
+		require.Equal(t, EventUnknown, record.Next("s1", events).Past(created, "s1"))
 	}
 }

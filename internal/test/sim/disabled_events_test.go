@@ -19,6 +19,50 @@ func (c *cluster) alterNightly(status string) {
 	p.duties.event = status
 }
 
+// createNightly has an operator create the event on the primary.
+func (c *cluster) createNightly(status string) {
+	c.alterNightly(status)
+	for _, s := range c.servers {
+		s.duties.created = true
+	}
+}
+
+func TestNewEventKeepsItsStatusAfterAFewSeconds(t *testing.T) {
+	t.Parallel()
+	for _, status := range []string{eventEnabled, "DISABLED"} {
+		onBothFlavors(t, status, func(t *testing.T, c *cluster) {
+			for range 2 { // the cluster's first event, and one soon after a record
+				c.createNightly(status)
+				c.pass(4 * time.Second)
+			}
+			c.crash(c.primary(), false, time.Hour)
+			c.replaceMonitors()
+			c.pass(time.Minute)
+			require.Equal(t, status == eventEnabled, c.primary().duties.event == eventEnabled)
+			require.NotContains(t, fmt.Sprint(c.leader().Operations()), "these events")
+		})
+	}
+}
+
+func TestEventThatIsCreatedJustBeforeACrashIsLeftDisabled(t *testing.T) {
+	t.Parallel()
+	for name, recorded := range map[string]bool{"without a record": false, "after a record": true} {
+		onBothFlavors(t, name, func(t *testing.T, c *cluster) {
+			if recorded {
+				c.createNightly(eventEnabled)
+				c.pass(time.Minute)
+			}
+			c.createNightly("DISABLED")
+			c.crash(c.primary(), false, time.Hour)
+			c.pass(time.Minute)
+			require.Equal(t, eventDisabled, c.primary().duties.event)
+			warnings := fmt.Sprint(c.leader().Operations())
+			require.Contains(t, warnings, "is unknown: app.nightly")
+			require.Contains(t, warnings, "ALTER DEFINER=`app`@`%` EVENT `app`.`nightly` ENABLE")
+		})
+	}
+}
+
 func TestEventKeepsItsStatusThroughFailovers(t *testing.T) {
 	t.Parallel()
 	for _, status := range []string{eventEnabled, "DISABLED"} {

@@ -173,12 +173,9 @@ func installedCluster(t *testing.T, flavor string) *cluster {
 		cfg.Policy.PromotionSQL = []string{promotionSQL}
 		return []monitor.Option{withFleet(storesHistory{m})}
 	}
+	c.createNightly(eventEnabled)
 	c.replaceMonitors()
 	c.rest()
-	for _, s := range c.servers {
-		s.duties.event = eventDisabled
-	}
-	c.servers[0].duties.event = eventEnabled
 	return c
 }
 
