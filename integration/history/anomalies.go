@@ -96,7 +96,7 @@ func (g group) checkReads(t transaction) anomaly {
 			return missedOwnWrite
 		}
 	}
-	if (t.MaxAge > 0 || t.Kind == primaryRead) && g.staleness(t) > t.MaxAge {
+	if t.Kind == primaryRead && g.staleness(t) > 0 || t.MaxAge > 0 && g.staleness(t) > t.MaxAge {
 		return staleRead
 	}
 	return ""

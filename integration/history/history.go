@@ -44,7 +44,7 @@ type transaction struct {
 	Outcome      outcome
 	Group        int
 	Call, Return time.Time
-	// MaxAge is how stale a read may be. For a replica read, 0 means no limit.
+	// MaxAge is how stale a read from a replica may be; 0 means no limit. A read from the primary is never stale.
 	MaxAge time.Duration
 	Steps  []step
 	Error  string

@@ -38,8 +38,6 @@ func TestAnomalies(t *testing.T) {
 	add1, add2, add3 := step{Append: 1}, step{Append: 2}, step{List: 1, Append: 3}
 	one, both, three := []int{1}, []int{1, 2}, []int{3}
 	first := writeAt(0, confirmed, add1)
-	strictRead := readAt(2, primaryRead)
-	strictRead.MaxAge = 0
 	for name, c := range map[string]struct {
 		want    anomaly
 		history history
@@ -48,7 +46,7 @@ func TestAnomalies(t *testing.T) {
 		"concurrent":             {"", history{first, writeAt(0, confirmed, add2), endWith([]int{2, 1})}},
 		"unknown, not committed": {"", history{first, writeAt(2, unknown, add2), endWith(one)}},
 		"unknown, late commit":   {"", history{first, writeAt(2, unknown, add2), readAt(20, primaryRead, one), endWith(both)}},
-		"stale within the limit": {"", history{first, readAt(6, primaryRead), endWith(one)}},
+		"stale within the limit": {"", history{first, readAt(6, replicaRead), endWith(one)}},
 		"replica ahead": {"", history{
 			first, writeAt(2, unknown, add2), readAt(4, replicaRead, both), readAt(20, primaryRead, one), endWith(both)}},
 
@@ -59,7 +57,7 @@ func TestAnomalies(t *testing.T) {
 		"half committed":  {fracturedRead, history{first, writeAt(2, unknown, add2, add3), endWith(both)}},
 		"stale primary":   {staleRead, history{first, readAt(7, primaryRead), endWith(one)}},
 		"stale replica":   {staleRead, history{first, readAt(7, replicaRead), endWith(one)}},
-		"no allowance":    {staleRead, history{first, strictRead, endWith(one)}},
+		"no allowance":    {staleRead, history{first, readAt(2, primaryRead), endWith(one)}},
 		"from the future": {futureRead, history{readAt(0, replicaRead, one), writeAt(5, confirmed, add1), endWith(one)}},
 		"own write":       {missedOwnWrite, history{first, readAt(2, sessionRead), endWith(one)}},
 		"reordered":       {notSerializable, history{first, writeAt(2, confirmed, add2), endWith([]int{2, 1})}},

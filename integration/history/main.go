@@ -33,7 +33,7 @@ func check(in io.Reader) (report string, exitCode int) {
 		return fmt.Sprintf("cannot check the history: %v; give the history.json of a life that has reached its end\n", err), 2
 	}
 	examples := map[anomaly][]transaction{}
-	var writes, unknowns, reads, stale, anomalies int
+	var writes, unknowns, reads, anomalies int
 	for _, g := range groups {
 		for _, f := range g.check() {
 			examples[f.anomaly] = append(examples[f.anomaly], f.in)
@@ -48,14 +48,11 @@ func check(in io.Reader) (report string, exitCode int) {
 				writes++
 			default:
 				reads++
-				if t.Kind == primaryRead && g.staleness(t) > 0 {
-					stale++
-				}
 			}
 		}
 	}
-	report = fmt.Sprintf("history: %d confirmed writes, %d unknown outcomes, %d reads (%d stale on the primary), %d anomalies\n",
-		writes, unknowns, reads, stale, anomalies)
+	report = fmt.Sprintf("history: %d confirmed writes, %d unknown outcomes, %d reads, %d anomalies\n",
+		writes, unknowns, reads, anomalies)
 	for _, name := range slices.Sorted(maps.Keys(examples)) {
 		all := examples[name]
 		report += fmt.Sprintf("%s: %d\n", name, len(all))

@@ -43,11 +43,11 @@ func (g group) checkSerializable() anomaly {
 	}
 }
 
-// needsOrder leaves out what had no effect, and the stale reads that checkReads has permitted.
+// needsOrder leaves out what had no effect, and the reads from replicas.
 func (g group) needsOrder(t transaction) bool {
 	switch t.Outcome {
 	case confirmed:
-		return t.Kind == write || t.Kind == finalRead || t.Kind == primaryRead && g.staleness(t) == 0
+		return t.Kind == write || t.Kind == finalRead || t.Kind == primaryRead
 	case unknown:
 		return visibilityIn(g.final, t).present
 	default:

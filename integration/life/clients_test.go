@@ -24,9 +24,7 @@ import (
 )
 
 const (
-	interval = time.Second
-	// lease limits the staleness of reads from a replaced primary. It is an interval and two of the daemons' timeouts.
-	lease         = interval + 2*3*time.Second
+	interval      = time.Second
 	replicaMaxAge = 3 * time.Second
 	meanThinkTime = 400 * time.Millisecond
 )

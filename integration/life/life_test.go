@@ -133,7 +133,6 @@ func (l *life) undergo(number int, e event) {
 	l.t.Logf("%s event %d: %s", began.Format(time.TimeOnly), number, e.name)
 	l.periods = append(l.periods, period{event: e, began: began})
 	l.mayNeedRemedy, l.mayFailOver, l.mayFailSwitchover, l.compared, l.beforeRestart = false, false, false, false, nil
-	l.history.twoPrimaries.Store(e.twoPrimaries)
 	if e.myISAM {
 		l.startIndex()
 	}

@@ -21,8 +21,6 @@ type event struct {
 	quiet bool
 	// leaderless events have a time without a primary monitor.
 	leaderless bool
-	// twoPrimaries events replace a primary that still runs. As in a partition, reads can reach it until a lease ends.
-	twoPrimaries bool
 	// myISAM gives the shop a MyISAM table, with a writer, for the time of the event.
 	myISAM bool
 	// long events are left out of the short lives of CI.
@@ -35,14 +33,14 @@ var creation = event{name: "create", run: (*life).create, calm: true, leaderless
 // round has every event. A life is a series of rounds, each in another order.
 var round = []event{
 	{name: "crash", run: (*life).crash},
-	{name: "freeze", run: (*life).freeze, twoPrimaries: true},
+	{name: "freeze", run: (*life).freeze},
 	{name: "shutdown", run: (*life).shutDown, myISAM: true},
 	{name: "host-loss", run: (*life).loseHost},
 	{name: "power-failure", run: (*life).losePower, leaderless: true},
 	{name: "reinstall", run: (*life).reinstall},
 	{name: "replace", run: (*life).replace},
 	{name: "switchover", run: (*life).switchOverSlowly, quiet: true, myISAM: true},
-	{name: "by-hand", run: (*life).switchOverByHand, twoPrimaries: true},
+	{name: "by-hand", run: (*life).switchOverByHand},
 	{name: "rolling", run: (*life).roll, quiet: true, myISAM: true},
 	{name: "maintenance", run: (*life).maintain, quiet: true, myISAM: true},
 	{name: "rebuild", run: (*life).rebuild, quiet: true},

@@ -64,8 +64,6 @@ type transaction struct {
 type history struct {
 	began      time.Time
 	lastNumber atomic.Int64
-	// twoPrimaries is that field of the current event.
-	twoPrimaries atomic.Bool
 
 	mu           sync.Mutex
 	transactions []transaction
@@ -175,9 +173,6 @@ func (h *history) read(ctx context.Context, c client, group int) error {
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 	t := transaction{Client: c.name, Kind: c.readKind, MaxAge: c.maxAge, Group: group, Steps: make([]step, groupSize), Call: h.now()}
-	if h.twoPrimaries.Load() && (c.readKind == "primary" || c.maxAge > 0) {
-		t.MaxAge = lease
-	}
 	columns, lists := make([]string, groupSize), make([]any, groupSize)
 	for i := range t.Steps {
 		t.Steps[i].List = i

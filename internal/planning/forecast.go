@@ -258,6 +258,9 @@ func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
 	}
 	stopTakes := attach.SteadyNetTimeout(&s.Servers[to], s.Servers, s.Policy.SilentPrimaryDelay)
 	f.Hang = max(s.silenceLasts(revokes, s.Leader.BesidePrimary), stopTakes)
+	if s.Mode != election.None && s.Servers[s.Primary].SemiSync.Weakness() == "" {
+		f.Hang += lockconn.ReadLease(s.Timing).Unreplaced
+	}
 	after := sel.freeing(to) + s.expectedCatchUp(to) + lockconn.FailoverRoundTrips*s.Leader.RoundTrip
 	if settings := sel.semiSyncAfter(to); settings.WaitNoReplica && !settings.Blocks() && sel.acknowledgers(to).missing > 0 {
 		after += settings.Timeout // the first commit waits until semi-sync falls back

@@ -208,7 +208,7 @@ func (r *Router) choose(ctx context.Context, l Level, token Token, t *Tracker, e
 // a read.
 func (s *state) primaryServes(set uint64, now time.Duration) bool {
 	p, _ := s.writable(now)
-	if p == nil || s.servers[s.primaryAt].offline {
+	if p == nil || s.servers[s.primaryAt].offline || !readLeaseHolds(s.readLeaseEnd, now) {
 		return false
 	}
 	total := p.weight

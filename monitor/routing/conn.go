@@ -164,9 +164,25 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// ensure returns the server connection for the next statement. Outside a transaction a conn moves
-// from a replica to the primary when it has to; it does not move back before it is released.
+// ensure returns the server connection for the next statement, once that statement may be sent.
 func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, error) {
+	for {
+		rc, err := c.connection(ctx, target)
+		if err != nil || !rc.pool.write {
+			return rc, err
+		}
+		switch leased, err := c.r.awaitReadLease(ctx, rc.node()); {
+		case err != nil:
+			return nil, err
+		case leased:
+			return rc, nil
+		}
+	}
+}
+
+// connection keeps or chooses the server connection. Outside a transaction a conn moves
+// from a replica to the primary when it has to; it does not move back before it is released.
+func (c *conn) connection(ctx context.Context, target statement.Target) (*realConn, error) {
 	if c.writes() || c.parked != nil || c.forgottenOn != nil {
 		target = statement.Primary
 	}

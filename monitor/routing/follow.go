@@ -23,7 +23,7 @@ func (r *Router) apply(v View) {
 	old := r.state.Load()
 	now := Now()
 	r.viewed.Store(int64(now))
-	next := &state{primaryAt: -1, reason: v.Reason, last: old.last, draining: v.Drain != nil && v.Drain.Hold}
+	next := &state{primaryAt: -1, reason: v.Reason, last: old.last, readLeaseEnd: old.readLeaseEnd, draining: v.Drain != nil && v.Drain.Hold}
 	var servers []Server
 	servers, next.omitted = r.selectServers(v, old.last)
 	kept := map[string]*Node{}
@@ -47,7 +47,7 @@ func (r *Router) apply(v View) {
 	switch i := slices.IndexFunc(next.servers, func(s Server) bool { return s.Name == v.Primary }); {
 	case v.Primary == "":
 	case i >= 0 && now < v.Until:
-		next.primaryAt, next.until, next.last = i, v.Until, next.nodes[i]
+		next.primaryAt, next.until, next.last, next.readLeaseEnd = i, v.Until, next.nodes[i], v.readLeaseEnd
 	case i >= 0:
 		next.reason = expiredReason
 	case next.reason == v.Reason:

@@ -63,6 +63,8 @@ type state struct {
 	primaryAt int
 	until     time.Duration
 	reason    string
+	// readLeaseEnd is that of the last view that has named a primary.
+	readLeaseEnd time.Duration
 	// draining is true while a switchover holds new writes, which it has done since heldSince.
 	draining  bool
 	heldSince time.Duration

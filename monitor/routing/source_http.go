@@ -118,7 +118,10 @@ func (s *httpSource) Watch(ctx context.Context, publish func(View)) {
 		if v.Primary == "" {
 			return s.cfg.Poll
 		}
-		return max(min(s.cfg.Poll, (v.Until-Now())/3), minPoll) // in time to renew it, were the daemon slow
+		if !readLeaseHolds(v.readLeaseEnd, Now()) {
+			return min(s.cfg.Poll, lookAgain)
+		}
+		return max(min(s.cfg.Poll, (v.usableUntil()-Now())/3), minPoll) // in time to renew it, were the daemon slow
 	})
 }
 
@@ -127,10 +130,9 @@ func (s *httpSource) Watch(ctx context.Context, publish func(View)) {
 func (s *httpSource) ask(ctx context.Context, memory *freshness) (View, bool) {
 	first := int(s.at.Load())
 	var best struct {
-		view    view.View
-		at      time.Duration
-		url     int
-		servers int
+		view view.View
+		at   time.Duration
+		url  int
 	}
 	best.url = -1
 	for i := range s.cfg.URLs {
@@ -142,11 +144,11 @@ func (s *httpSource) ask(ctx context.Context, memory *freshness) (View, bool) {
 				s.cfg.OnError(fmt.Errorf("%s: %s", s.cfg.URLs[k], v.Reason))
 				continue
 			}
-			servers := answering(v)
-			if v.Primary != nil || best.url < 0 || servers > best.servers {
-				best.view, best.at, best.url, best.servers = v, at, k, servers
+			usable := v.Primary != nil && (v.ReadLeaseMS == nil || *v.ReadLeaseMS > 0)
+			if usable || best.url < 0 || knowsMore(v, best.view) {
+				best.view, best.at, best.url = v, at, k
 			}
-			if v.Primary != nil {
+			if usable {
 				break
 			}
 			continue
@@ -161,6 +163,14 @@ func (s *httpSource) ask(ctx context.Context, memory *freshness) (View, bool) {
 	}
 	s.at.Store(int32(best.url))
 	return memory.convert(best.view, best.at), true
+}
+
+// knowsMore compares two views by which no statement can be sent to a primary.
+func knowsMore(a, b view.View) bool {
+	if (a.Primary != nil) != (b.Primary != nil) {
+		return a.Primary != nil
+	}
+	return answering(a) > answering(b)
 }
 
 // answering counts the servers that a monitor reaches.

@@ -20,31 +20,32 @@ import (
 type lockServers struct {
 	source  *locksSource
 	servers []LockServer
-	dbs     []*sql.DB
+	probes  []*lockProbe
+	asking  sync.WaitGroup
 	version uint64
 	readAt  time.Duration
 }
 
 // use replaces the servers, and keeps the connections to those that stay.
 func (l *lockServers) use(servers []LockServer) {
-	before, old := l.servers, l.dbs
-	l.servers, l.dbs = nil, nil
+	before, old := l.servers, l.probes
+	l.servers, l.probes = nil, nil
 	for _, srv := range servers {
-		var db *sql.DB
+		var p *lockProbe
 		if i := slices.IndexFunc(before, func(b LockServer) bool { return b.Address == srv.Address }); i >= 0 {
-			db = old[i]
+			p = old[i]
 		} else if k, err := l.source.connector(srv); err != nil {
 			l.source.cfg.OnError(srv.Name, err)
 			continue
 		} else {
-			db = sql.OpenDB(k)
-			db.SetMaxOpenConns(1)
+			p = &lockProbe{db: sql.OpenDB(k)}
+			p.db.SetMaxOpenConns(1)
 		}
-		l.servers, l.dbs = append(l.servers, srv), append(l.dbs, db)
+		l.servers, l.probes = append(l.servers, srv), append(l.probes, p)
 	}
-	for _, db := range old {
-		if !slices.Contains(l.dbs, db) {
-			_ = db.Close() // nothing is held on it
+	for _, p := range old {
+		if !slices.Contains(l.probes, p) {
+			_ = p.db.Close() // nothing is held on it
 		}
 	}
 }
@@ -62,7 +63,7 @@ func (l *lockServers) follow(ctx context.Context, seen []sighting) bool {
 	var asked sync.WaitGroup
 	for i := range seen {
 		if seen[i].server.Up() {
-			asked.Go(func() { lists[i], problems[i] = l.newer(ctx, l.dbs[i], seen[i].row.ServerLock.Holder) })
+			asked.Go(func() { lists[i], problems[i] = l.newer(ctx, l.probes[i].db, seen[i].row.ServerLock.Holder) })
 		}
 	}
 	asked.Wait()

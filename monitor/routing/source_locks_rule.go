@@ -28,6 +28,7 @@ type lockMemory struct {
 	primarySeen time.Duration
 	everSeen    bool
 	tracker     follower.Tracker
+	reads       follower.ReadLeases
 	// again is how soon the rule wants to look again; zero for an interval.
 	again time.Duration
 	pace  follower.DrainPace
@@ -47,7 +48,7 @@ func (m *lockMemory) next() time.Duration {
 
 // decide makes a view of what the servers said.
 func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
-	c := m.choose(seen, now)
+	c, lease := m.choose(seen, now)
 	v, at := View{Reason: cmp.Or(c.Reason, "no server carries a primary lock")}, c.Server
 	if m.again = c.Again; c.Idle {
 		m.again = m.timing.Interval / 8
@@ -55,6 +56,9 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 	if at >= 0 {
 		s := seen[at]
 		v.Primary, v.Until = s.server.Name, c.Until
+		if lease.Limited {
+			v.readLeaseEnd = max(lease.Until, 1)
+		}
 		m.offered, m.offeredAt = s.server.Name, now
 		m.primarySeen, m.everSeen = s.server.SentAt, true
 		m.lag.Observe(&s.server, m.timing.Interval)
@@ -102,7 +106,7 @@ func (s sighting) labels() []string {
 
 // choose applies the rule of a secondary monitor. An application must not wait at its start, so what is
 // published at the first look is trusted.
-func (m *lockMemory) choose(seen []sighting, now time.Duration) follower.Choice {
+func (m *lockMemory) choose(seen []sighting, now time.Duration) (follower.Choice, follower.ReadLease) {
 	in := follower.Input{Now: now, Timing: m.timing, Last: m.offered, LastAt: m.offeredAt}
 	for i, s := range seen {
 		in.Servers, in.Rows = append(in.Servers, s.server), append(in.Rows, s.row)
@@ -118,7 +122,16 @@ func (m *lockMemory) choose(seen []sighting, now time.Duration) follower.Choice 
 	}
 	m.tracker.TrustFirst = true
 	in.Evidence = m.tracker.Observe(in.Servers, in.Rows, now, m.timing)
-	return follower.Select(in)
+	c := follower.Select(in)
+	if c.Server < 0 {
+		return c, follower.ReadLease{}
+	}
+	sight := follower.Sight{Now: now, Timing: m.timing, Mode: in.Tally.Mode, Servers: in.Servers, Rows: in.Rows, Evidence: in.Evidence}
+	lease := m.reads.Renew(&sight, c.Server, true)
+	if lease.Again != 0 {
+		c.Again = min(lease.Again, cmp.Or(c.Again, lease.Again))
+	}
+	return c, lease
 }
 
 // isRefused reports whether nobody listens at an address.

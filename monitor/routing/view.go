@@ -27,6 +27,9 @@ type View struct {
 	Backlog view.BacklogView
 	// Servers are all servers of the cluster, in any order.
 	Servers []Server
+
+	// readLeaseEnd is from when on statements for the primary wait, because it may have been replaced; zero for Until.
+	readLeaseEnd time.Duration
 }
 
 // Server is one server of a View.
@@ -141,6 +144,9 @@ func (f *freshness) convert(v view.View, at time.Duration) View {
 	}
 	if v.Primary != nil {
 		out.Primary, out.Until = v.Primary.Name, at+time.Duration(v.ValidForMS)*time.Millisecond
+		if v.ReadLeaseMS != nil {
+			out.readLeaseEnd = max(at+millis(*v.ReadLeaseMS), 1)
+		}
 		for _, s := range v.Servers {
 			if s.Name == v.Primary.Name && s.ProbeAgeMS >= 0 {
 				f.primarySeen, f.seen = at-millis(s.ProbeAgeMS), true

@@ -55,6 +55,8 @@ type routes struct {
 	held string
 	// latest is the address of the server that was the primary last, or empty.
 	latest string
+	// readLeaseEnd is from when on the write port holds requests and new connections; zero if that is the end of the lease.
+	readLeaseEnd time.Duration
 	// leaseEnd is the end of the last lease on a primary, even if it was withdrawn early.
 	leaseEnd time.Duration
 	// reason says why there is no primary. publicReason does so without naming an account or address.
@@ -66,6 +68,9 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 	out := routes{targets: map[target]route{}, leaseEnd: r.leaseEnd, reason: v.Reason, publicReason: publicReason(v)}
 	if v.Primary != nil {
 		out.leaseEnd, out.reason = now+millis(v.ValidForMS), out.publicReason
+		if v.ReadLeaseMS != nil {
+			out.readLeaseEnd = max(now+millis(*v.ReadLeaseMS), 1)
+		}
 	} else if len(v.Diagnoses) > 0 {
 		out.reason, out.publicReason = fitted(v.Diagnoses[0]), publicDiagnosis(v).String()
 	}
@@ -95,6 +100,11 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 		}
 	}
 	return out
+}
+
+// mayBeStale reports whether a successor of the primary may have confirmed a write.
+func (r routes) mayBeStale(now time.Duration) bool {
+	return r.readLeaseEnd != 0 && now >= r.readLeaseEnd
 }
 
 // writeRoute opens the route to the published primary only. While none is published, connections to the last
@@ -150,6 +160,9 @@ func readRoute(before, write route, v monitor.View, s monitor.ServerView, now ti
 // choose returns the target for a new connection: replicas of the site, then other replicas, then the primary, then those of
 // last resort, and among equals the one with the least load, and then with the fewest connections from all daemons.
 func (r routes) choose(port Port, site string, now time.Duration, failed []target, load func(target) int) (best target, ok bool) {
+	if port == Write && r.mayBeStale(now) {
+		return target{}, false
+	}
 	var bestRank []int
 	for t, to := range r.targets {
 		if t.port != port || now >= to.openUntil || to.leaving != stay || slices.Contains(failed, t) {

@@ -33,6 +33,9 @@ var (
 
 	e3MinorityFencing = exempt("E3", "minority-fencing", 0, 8.75)
 
+	e4Unmanaged = exempt("E4", "unmanaged-writable", 0.5, 0.5)
+	e4Forged    = exempt("E4", "forged-reset", 0.25, 0.25)
+
 	p1NoCopy           = exemptUnprepared("P1", "no-copy", 10.5)
 	p1Unreachable      = exemptUnprepared("P1", "no-reachable-copy", 1.75)
 	p1LateReturn       = exemptUnprepared("P1", "late-return", 0.5)

@@ -127,7 +127,8 @@ type server struct {
 	// tableWarning is the warning with which it fails to open a MyISAM table; zero for none.
 	tableWarning  int
 	operations    map[string]historyRow
-	opened        bool          // by its my.cnf, or by a person
+	opened        bool // by its my.cnf, or by a person
+	readLease     readLease
 	revoked       bool          // replaced under silent_primary_delay, and not promoted since
 	failedOver    bool          // replaced by a failover, and not promoted since
 	lastProbed    time.Duration // by the primary monitor, while it was published

@@ -47,6 +47,8 @@ type Input struct {
 
 	evidence map[string]follower.Evidence
 	previous []topology.Server
+	// withdrawn is the primary that this monitor has named last, once that server is unpublished.
+	withdrawn follower.Withdrawal
 }
 
 // probed is the row that came with the probe of server i.
@@ -64,6 +66,8 @@ type Offer struct {
 	Name     string // "" for none
 	Deadline time.Duration
 	Reason   string
+	// ReadLease can end before the deadline.
+	ReadLease follower.ReadLease
 	// Publish is the server whose primary lock has to be taken, after it was released on those in Unpublish.
 	Publish   string
 	Unpublish []string
@@ -85,7 +89,7 @@ type memory struct {
 	provisional bool
 	// superseded is true if another monitor may have replaced the server that was advertised last.
 	superseded bool
-	// barredUntil is when all views have expired that name a previous primary which may still take writes.
+	// barredUntil is when all views have expired that name a previous primary which may still take writes, or all read leases on it.
 	barredUntil time.Duration
 	// rivalled is true if another server was already writable and detached when current last answered.
 	rivalled bool
@@ -110,6 +114,7 @@ type memory struct {
 type Publisher struct {
 	memory  memory
 	tracker follower.Tracker
+	reads   readLeases
 	// previous is Snapshot.Previous, except that it is dropped with the Publisher after a freeze.
 	previous []topology.Server
 }
@@ -125,8 +130,10 @@ func (p *Publisher) Decide(in Input) (o Offer) {
 	in.evidence = p.tracker.Observe(in.Servers, in.Rows, in.Now, in.Timing)
 	in.previous = p.previous
 	p.previous = in.Servers
+	p.reads.observe(in)
+	in.withdrawn = p.reads.leases.Withdrawn(&p.reads.sight)
 	o, p.memory = decide(in, p.memory)
-	return o
+	return p.reads.attach(in, o)
 }
 
 // Confirm takes in what is left of the offer, and the locks, after the lock actions.
@@ -141,9 +148,11 @@ func (p *Publisher) Confirm(o Offer, s *snapshot.Snapshot) {
 	}
 }
 
-// Promoted makes a server the current primary. The operation has already waited for stale views to expire.
+// Promoted makes a server the current primary. The operation has made sure that its predecessor confirms no write,
+// but may not have waited for the read leases on that server.
 func (p *Publisher) Promoted(server string, at time.Duration) {
-	p.memory = memory{current: server, promoted: server, advertisedAt: at, led: true}
+	barredUntil := p.reads.end(p.memory.current, at)
+	p.memory = memory{current: server, promoted: server, advertisedAt: at, led: true, barredUntil: barredUntil}
 }
 
 // Resize is called when the servers have changed. previous are the last probes, in the new order.

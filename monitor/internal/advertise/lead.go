@@ -64,7 +64,7 @@ func (m *memory) objection(s Input, c topology.Choice) (reason string, again tim
 			return fmt.Sprintf("nothing replicates from %s and %s: it may have been replaced", c.Name, ahead), soon
 		}
 	}
-	if wait := m.barredUntil - s.Now; wait > 0 {
+	if wait := m.barredUntilFor(s, c.Name) - s.Now; wait > 0 {
 		return fmt.Sprintf("%s; it is advertised in %v, when all leases on the previous primary have expired",
 			c.Reason, human.Duration(wait)), wait
 	}
@@ -72,6 +72,14 @@ func (m *memory) objection(s Input, c topology.Choice) (reason string, again tim
 		return settlingObjection(s, c)
 	}
 	return "", 0
+}
+
+// barredUntilFor adds the read leases on a primary that somebody else has replaced.
+func (m *memory) barredUntilFor(s Input, successor string) time.Duration {
+	if successor == m.promoted || successor == s.withdrawn.Server {
+		return m.barredUntil
+	}
+	return max(m.barredUntil, s.withdrawn.Until)
 }
 
 // offer advertises a server if it is published, can be published now, or was advertised already.

@@ -23,7 +23,9 @@ type Snapshot struct {
 	Graph    topology.Graph
 	Rows     []locks.Row
 	Election election.Decision
-	Primary  Primary
+	// Vacated is true if the previous primary monitor has recently lost its locks before they could time out.
+	Vacated bool
+	Primary Primary
 	// OlderMonitor describes a monitor that could promote a server without reading the row "alone": an earlier release, or
 	// a MaxScale. It is "" if there is none.
 	OlderMonitor string

@@ -10,7 +10,7 @@ import (
 
 func (v View) clone() View {
 	v.Primary, v.Report, v.Standby = ClonePointer(v.Primary), ClonePointer(v.Report), ClonePointer(v.Standby)
-	v.Outage, v.Drain = ClonePointer(v.Outage), ClonePointer(v.Drain)
+	v.Outage, v.Drain, v.ReadLeaseMS = ClonePointer(v.Outage), ClonePointer(v.Drain), ClonePointer(v.ReadLeaseMS)
 	v.Servers = CloneEach(v.Servers, (*ServerView).unshare)
 	v.Monitors, v.Diagnoses, v.Faults = slices.Clone(v.Monitors), slices.Clone(v.Diagnoses), slices.Clone(v.Faults)
 	v.Notes, v.Ports = slices.Clone(v.Notes), slices.Clone(v.Ports)

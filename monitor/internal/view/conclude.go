@@ -40,6 +40,8 @@ func (v View) believed(now time.Duration) View {
 	v.gap.open = v.gap.open && now < v.gap.closesAt
 	if v.Primary == nil {
 		v.Backlog = BacklogView{LimitMS: v.Backlog.LimitMS}
+	} else if end := v.facts.ReadLease; end != nil && *end < v.facts.Deadline {
+		v.ReadLeaseMS = new(max(*end-now, 0).Milliseconds())
 	}
 	if v.Monitor.Primary && v.Monitor.Majority.Mode != election.None && now >= v.facts.Lease {
 		v.dropMajority("the lease on the locks has expired: the monitor has not probed the servers for too long")

@@ -15,6 +15,8 @@ import (
 type Facts struct {
 	// Deadline is the instant until which the primary may be believed, and Lease is that of the monitor's role.
 	Deadline, Lease time.Duration
+	// ReadLease is the instant from which requests for the primary wait; nil if they pass until the deadline.
+	ReadLease *time.Duration
 	// SettledAt is when a settling monitor may act.
 	SettledAt time.Duration
 	// Asking is the result of View.Asking.

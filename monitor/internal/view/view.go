@@ -20,9 +20,12 @@ type View struct {
 	// Reason says why this is the primary, or why there is none.
 	Reason string `json:"reason"`
 	// ValidForMS is for how long from now the primary may be believed.
-	ValidForMS int64        `json:"valid_for_ms"`
-	Monitor    MonitorView  `json:"monitor"`
-	Servers    []ServerView `json:"servers"`
+	ValidForMS int64 `json:"valid_for_ms"`
+	// ReadLeaseMS is for how long from now no other server confirms a write. After that, the write port and the router hold
+	// their requests. It is nil if it is ValidForMS.
+	ReadLeaseMS *int64       `json:"read_lease_ms,omitempty"`
+	Monitor     MonitorView  `json:"monitor"`
+	Servers     []ServerView `json:"servers"`
 	// Monitors are the live monitors of the cluster, this one first. Other passive monitors are not listed,
 	// and an older Lockstep or a MaxScale only while it holds the majority.
 	Monitors []PeerView `json:"monitors"`

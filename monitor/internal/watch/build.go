@@ -92,6 +92,9 @@ func (b *Builder) build(s *snapshot.Snapshot, o advertise.Offer, began, took tim
 	if primary >= 0 {
 		sv := &s.Servers[primary]
 		v.Primary = &view.Endpoint{Name: sv.Name, Address: sv.Address}
+		if o.ReadLease.Limited {
+			view.FactsOf(v).ReadLease = new(o.ReadLease.Until)
+		}
 		b.lag.Observe(sv, s.Timing.Interval)
 		v.Notes = append(v.Notes, guarantees(sv, b.Config.Quorum)...)
 	}

@@ -37,10 +37,11 @@ type elector struct {
 // elect decides the role and returns the first snapshot of the tick.
 func (el *elector) elect(ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row) *snapshot.Snapshot {
 	el.countPeers(rows)
-	rows, d := el.settleLocks(ctx, fleet, servers, rows)
+	vacated := el.holders.look(servers, rows, el.Timing)
+	rows, d := el.settleLocks(ctx, fleet, servers, rows, vacated)
 	s := &snapshot.Snapshot{
 		Now: el.Env.Clock.Now(), Timing: el.Env.Timing, Servers: servers, Previous: el.Previous, Graph: topology.NewGraph(servers),
-		Rows: rows, Election: d,
+		Rows: rows, Election: d, Vacated: vacated,
 	}
 	el.older = el.older.after(s, el.Rosters, el.Config.TrustedLockUsers)
 	s.OlderMonitor = el.older.text
@@ -51,11 +52,10 @@ func (el *elector) elect(ctx context.Context, fleet *executor.Fleet, servers []t
 // settleLocks runs the election and carries out its lock actions, counting again
 // after each round.
 func (el *elector) settleLocks(
-	ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row,
+	ctx context.Context, fleet *executor.Fleet, servers []topology.Server, rows []locks.Row, vacated bool,
 ) ([]locks.Row, election.Decision) {
 	cfg := election.Config{Mode: el.Config.Quorum, Timing: el.Timing, QuickSettle: el.Env.Policy.DeadPrimaryDelay}
 	cfg.Passive = el.Config.Passive || el.RoutingOnly // also after Reconfigure
-	vacated := el.holders.look(servers, rows, el.Timing)
 	refuse := el.refusesLocksUntil()
 	var d election.Decision
 	for range maxRounds {
