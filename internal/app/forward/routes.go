@@ -55,8 +55,8 @@ type routes struct {
 	held string
 	// latest is the address of the server that was the primary last, or empty.
 	latest string
-	// readLeaseEnd is from when on the write port holds requests and new connections; zero if that is the end of the lease.
-	readLeaseEnd time.Duration
+	// readLeaseEnd is from when on the write port holds requests and new connections; nil if that is the end of the lease.
+	readLeaseEnd *time.Duration
 	// leaseEnd is the end of the last lease on a primary, even if it was withdrawn early.
 	leaseEnd time.Duration
 	// reason says why there is no primary. publicReason does so without naming an account or address.
@@ -69,7 +69,7 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 	if v.Primary != nil {
 		out.leaseEnd, out.reason = now+millis(v.ValidForMS), out.publicReason
 		if v.ReadLeaseMS != nil {
-			out.readLeaseEnd = max(now+millis(*v.ReadLeaseMS), 1)
+			out.readLeaseEnd = new(now + millis(*v.ReadLeaseMS))
 		}
 	} else if len(v.Diagnoses) > 0 {
 		out.reason, out.publicReason = fitted(v.Diagnoses[0]), publicDiagnosis(v).String()
@@ -104,7 +104,7 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 
 // mayBeStale reports whether a successor of the primary may have confirmed a write.
 func (r routes) mayBeStale(now time.Duration) bool {
-	return r.readLeaseEnd != 0 && now >= r.readLeaseEnd
+	return r.readLeaseEnd != nil && now >= *r.readLeaseEnd
 }
 
 // writeRoute opens the route to the published primary only. While none is published, connections to the last

@@ -1,0 +1,91 @@
+package routing
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/locks"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// readLease publishes the view with a read lease that lasts for some time.
+func (b *bed) readLease(d time.Duration) {
+	b.view.readLeaseEnd = Now() + d
+	b.show()
+}
+
+func TestStatementsWaitForTheReadLease(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		b := newBed(t, 2)
+		tx, err := b.Primary().BeginTx(t.Context(), nil)
+		require.NoError(t, err)
+		b.readLease(0)
+		began := Now()
+		time.AfterFunc(time.Second, func() { b.readLease(time.Second) })
+		_, err = tx.ExecContext(t.Context(), "DO 1")
+		require.NoError(t, err, "although HoldWrites is off")
+		require.Equal(t, time.Second, Now()-began)
+		require.NoError(t, tx.Commit())
+
+		time.Sleep(time.Second)
+		time.AfterFunc(time.Second, func() {
+			b.view.readLeaseEnd = 0
+			b.primary("s2")
+		})
+		require.Equal(t, "s2", b.where(t.Context(), Strong))
+	})
+}
+
+func TestWaitForTheReadLeaseEnds(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		b := newBed(t, 2)
+		b.readLease(0)
+		began := Now()
+		_, err := b.Primary().ExecContext(t.Context(), "DO 1")
+		require.ErrorIs(t, err, ErrNoPrimary)
+		require.ErrorContains(t, err, reasonReadLease)
+		require.Equal(t, switchoverHold, Now()-began)
+
+		b.view.Until = Now() + time.Second
+		b.show()
+		_, err = b.Primary().ExecContext(t.Context(), "DO 1")
+		require.ErrorContains(t, err, expiredReason)
+		require.Equal(t, b.view.Until, Now())
+		require.Zero(t, b.stubs["s1"].count("DO 1"))
+	})
+}
+
+func TestFromURLPrefersADaemonWithAReadLease(t *testing.T) {
+	cut, good := newDaemon(t, false), newDaemon(t, false)
+	cut.set(func(v *monitor.View) { v.ReadLeaseMS = new(int64(0)) })
+	good.set(func(v *monitor.View) { v.ReadLeaseMS = new(int64(2000)) })
+	s, err := FromURL(URLConfig{URLs: []string{cut.URL, good.URL}, Poll: 10 * time.Millisecond, Timeout: time.Minute})
+	require.NoError(t, err)
+	v := <-watch(t, s)
+	require.Equal(t, 3*time.Second, v.Until-v.readLeaseEnd)
+}
+
+func TestLockRuleRenewsTheReadLease(t *testing.T) {
+	timing, err := locks.Derive(locks.Settings{Interval: time.Second, Timeout: 2 * time.Second})
+	require.NoError(t, err)
+	lossless := topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitNoReplica: true, WaitPoint: "AFTER_SYNC"}
+	for name, tc := range map[string]struct {
+		semiSync topology.SemiSync
+		replica  topology.Evidence
+		want     time.Duration
+	}{
+		"the replica is read-only": {lossless, topology.Answered, time.Minute + 500*time.Millisecond},
+		"the replica is silent":    {lossless, topology.TimedOut, 1},
+		"asynchronous replication": {topology.SemiSync{Known: true}, topology.TimedOut, 0},
+	} {
+		primary, replica := seen("s1", 7, 7, "lockstep", topology.No), seen("s2", 8, 0, "lockstep", topology.Yes)
+		primary.server.SemiSync, replica.server.Evidence = tc.semiSync, tc.replica
+		m := lockMemory{timing: timing, servers: make([]LockServer, 2)}
+		v := m.decide([]sighting{primary, replica}, time.Minute)
+		require.Equal(t, "s1", v.Primary, name)
+		require.Equal(t, tc.want, v.readLeaseEnd, name)
+	}
+}
