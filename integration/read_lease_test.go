@@ -61,7 +61,7 @@ func readBesideReplacedPrimary(t *testing.T, version string) {
 	defer cancel()
 	_, err = router(t, routing.FromMonitor(m.Monitor), holding(time.Minute)).Primary().ExecContext(write, "INSERT INTO app.late VALUES (1)")
 	require.NoError(t, err, v.Primary.Name)
-	suite.Never(suite.Safety(t), func() bool {
+	suite.Never(suite.Safety(t), func(testing.TB) bool {
 		rows, err := read(200 * time.Millisecond)
 		return err == nil && rows == 0
 	}, 3*time.Second, 20*time.Millisecond, "a read has missed a confirmed write")
