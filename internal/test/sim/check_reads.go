@@ -53,6 +53,7 @@ func (k *checker) succeeded(former *server) {
 		}
 		switch s := c.byName(p.Name); {
 		case s.failedOver || !s.writes():
+		case k.turned.from == former && k.turned.to == s: // its last failover was given up, and this is a switchover
 		case s.opened || former.opened:
 			k.excuse(e4Unmanaged)
 		case k.forgedDead(former):

@@ -36,7 +36,7 @@ func TestHostLossWaitsForNoConnectionAttempt(t *testing.T) {
 func TestRepointedReplicasConnectWithTheLongTimeout(t *testing.T) {
 	t.Parallel()
 	c := onMariaDB11(t, 4*time.Second)
-	require.Less(t, c.replacedAfter(t), 4500*time.Millisecond)
+	require.Less(t, c.replacedAfter(t), 4500*time.Millisecond+lockconn.ReadLease(c.opt.timing()).Unreplaced)
 	c.pass(2 * time.Minute)
 	for _, s := range c.servers {
 		if s != c.check.published {

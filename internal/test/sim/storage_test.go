@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
 )
 
 func TestStalledStorageIsRevoked(t *testing.T) {
@@ -28,7 +30,7 @@ func TestStalledStorageIsRevoked(t *testing.T) {
 		require.Empty(t, leader.Operations(), "seed %d: a short stall", seed)
 
 		old.hang(c.w.now + time.Minute)
-		c.w.run(c.w.now + c.opt.Interval + 7*time.Second)
+		c.w.run(c.w.now + c.opt.Interval + 7*time.Second + lockconn.ReadLease(c.opt.timing()).Published)
 		require.NotSame(t, old, c.check.published, "seed %d: %s", seed, leader.View().Operations.Pending)
 		c.w.run(c.w.now + 2*time.Minute)
 		require.Nil(t, c.w.failed, "seed %d", seed)
@@ -56,7 +58,7 @@ func TestPrimaryWithoutItsReplicasIsRevoked(t *testing.T) {
 		require.Empty(t, leader.Operations(), "seed %d: an interruption shorter than the delay", seed)
 
 		cut(time.Minute)
-		c.w.run(c.w.now + 6500*time.Millisecond)
+		c.w.run(c.w.now + 6500*time.Millisecond + lockconn.ReadLease(c.opt.timing()).Unreplaced)
 		require.NotSame(t, old, c.check.published, "seed %d: %s", seed, leader.View().Operations.Pending)
 		c.w.run(c.w.now + 70*time.Second)
 		require.Nil(t, c.w.failed, "seed %d", seed)
