@@ -53,7 +53,8 @@ func initCommand(a *app) *cobra.Command {
 			"on standard error and commented out. If the servers do not replicate yet, list them all.\n\n" +
 			"It logs in as the mariadb client does, and asks for a password that it does not find.\n" +
 			"The configuration uses that account. With --secrets it uses two dedicated accounts\n" +
-			"instead, which lockstepctl prepare creates.\n\n" +
+			"instead, which lockstepctl prepare creates. If you repeat the command with the same\n" +
+			"--secrets, the cluster keeps its cluster_id and the servers keep their names.\n\n" +
 			"Only local clients can connect, unless you add --remote. That opens the ports to other\n" +
 			"hosts, and writes tokens, a CA, a certificate for the servers' hosts and lockstepctl.toml\n" +
 			"into the directory of --secrets. Copy that directory to every host. The CA's key and the\n" +
@@ -166,6 +167,12 @@ func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err e
 			return file, fmt.Errorf("--witness: %w", err)
 		}
 	}
+	if f.secrets != "" {
+		o.KeyFile = filepath.Join(f.secrets, discover.KeyFile(o.Name))
+	}
+	if o.ID, err = cluster.Identify(o); err != nil {
+		return file, err
+	}
 	if err := cluster.Place(f.sites); err != nil {
 		return file, usagef("--site: %v", err)
 	}
@@ -173,7 +180,7 @@ func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err e
 		if o.Monitor, err = discover.NewAccount(f.secrets, "lockstep"); err == nil {
 			o.Replication, err = discover.NewAccount(f.secrets, "lockstep_repl")
 		}
-		if o.KeyFile = filepath.Join(f.secrets, discover.KeyFile(o.Name)); err == nil {
+		if err == nil {
 			_, err = discover.NewKey(o.KeyFile)
 		}
 		if err != nil {
@@ -188,7 +195,6 @@ func (a *app) discover(ctx context.Context, f initFlags) (file draft.File, err e
 		}
 		cluster.Notes = append(cluster.Notes, notes...)
 	}
-	o.ID = discover.NewID()
 	return cluster.Recommend(o), nil
 }
 

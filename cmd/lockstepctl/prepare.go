@@ -64,6 +64,8 @@ func prepareCommand(a *app) *cobra.Command {
 		"leave semi-sync as it is, but make a pair asynchronous; its servers remember that until --async=false")
 	flags.BoolVar(&f.KeepFlushing, "keep-flushing", false,
 		"leave sync_binlog and innodb_flush_log_at_trx_commit as they are; a power failure may then lose commits")
+	flags.BoolVar(&f.ReplaceIdentity, "replace-identity", false,
+		"take over servers that belong to another cluster, and erase its server list, history, pauses and marks")
 	flags.DurationVar(&f.GTIDTrial, "gtid-trial", time.Minute, "MySQL: how long to watch for statements that GTIDs forbid; 0 to skip")
 	flags.DurationVar(&f.Patience, "wait-timeout", defaultWaitTimeout, "how long to wait for a replica to catch up or reconnect")
 	cmd.RunE = func(cmd *cobra.Command, program []string) error {

@@ -102,10 +102,12 @@ func (a *app) existingKey(c *serverlist.Client, cfg config.Cluster) (config.Secr
 	if key == "" {
 		key, _ = config.ReadPassword(keyFile) // that of an interrupted run
 	}
-	server, stamp, owned := c.Owner()
-	if id := identityFor(cfg, key); owned && (stamp.Origin != id.Origin || cfg.Key == "" && stamp.Key != "" && !id.Stamped(stamp)) {
-		return "", "", refusef("%s belongs to %s; if that is this cluster, copy its cluster_id and cluster_key from another monitor, "+
-			"and otherwise run lockstepctl init and prepare", server, stamp.Origin)
+	id := identityFor(cfg, key)
+	for server, stamp := range c.Owners() {
+		if lacksItsKey := cfg.Key == "" && stamp.Key != "" && !id.Stamped(stamp); stamp.Origin != id.Origin || lacksItsKey {
+			return "", "", refusef("%s belongs to %s; if that is this cluster, copy its cluster_id and cluster_key from another monitor, "+
+				"and otherwise run lockstepctl init and prepare --replace-identity", server, stamp.Origin)
+		}
 	}
 	return key, keyFile, nil
 }

@@ -120,8 +120,9 @@ func testIdentity(t *testing.T, u *unprepared) {
 	w.stop()
 	m.stop()
 
-	// Once that cluster has stopped, prepare takes the servers over. The pause does not come along.
-	r = u.prepare(t, "--config", wrong, "--apply")
+	// Once that cluster has stopped, prepare takes the servers over if it is told to. The pause does not come along.
+	require.Contains(t, u.prepare(t, "--config", wrong, "--apply").stderr, "add --replace-identity")
+	r = u.prepare(t, "--config", wrong, "--apply", "--replace-identity")
 	require.Contains(t, r.stdout, `s1 has data of the cluster "main"`, r.stderr)
 	w = watch(t, wrong)
 	w.until(t, "the new cluster", leads)

@@ -54,6 +54,7 @@ func FindAll(ctx context.Context, addresses []string, read Reader) (all Cluster,
 		if err != nil {
 			return Cluster{}, err
 		}
+		all.preferGiven(found, address)
 		// New servers can agree in their ID and host name, so only their addresses tell them apart.
 		fresh := slices.DeleteFunc(slices.Clone(found.Servers), func(s inspect.Server) bool {
 			return slices.ContainsFunc(all.Servers, func(o inspect.Server) bool {
@@ -70,6 +71,20 @@ func FindAll(ctx context.Context, addresses []string, read Reader) (all Cluster,
 		return s != nil && !unconnected(*s)
 	})
 	return all, nil
+}
+
+// preferGiven gives a server that replication has led to before the address at which it was found now. A cluster that
+// was set up from a list of addresses thus keeps them when it replicates.
+func (c *Cluster) preferGiven(found Cluster, address string) {
+	for _, s := range found.Servers {
+		host, _, _ := net.SplitHostPort(s.Address)
+		given := address == s.Address || address == host
+		known := c.byID(s.ServerID)
+		same := !unconnected(s) && known != nil && known.Instance == s.Instance
+		if given && same && !isLoopback(s.Address) {
+			known.Address, known.PrivateAddress = s.Address, s.PrivateAddress
+		}
+	}
 }
 
 // unconnected reports whether a server is known to have neither a source nor replicas.

@@ -18,6 +18,15 @@ import (
 // Login returns how a monitor with these options would connect to an address. It goes through the
 // configuration loader, so whatever it accepts also loads from the printed file.
 func (o Options) Login(address string) (inspect.Login, error) {
+	cluster, err := o.clusterAt(address)
+	if err != nil {
+		return inspect.Login{}, err
+	}
+	return loginOf(cluster)
+}
+
+// clusterAt loads a configuration with one server.
+func (o Options) clusterAt(address string) (config.Cluster, error) {
 	if strings.HasPrefix(address, "unix:") {
 		o.TLS = config.TLS{} // a socket has no host name to verify
 	}
@@ -32,9 +41,13 @@ func (o Options) Login(address string) (inspect.Login, error) {
 		err = errors.New(strings.TrimSuffix(fmt.Sprintf("%s: %s; %s", what, p.Text, p.Remedy), "; "))
 	}
 	if err != nil {
-		return inspect.Login{}, err
+		return config.Cluster{}, err
 	}
-	cfg, err := wiring.Config(f.Clusters[0], "")
+	return f.Clusters[0], nil
+}
+
+func loginOf(cluster config.Cluster) (inspect.Login, error) {
+	cfg, err := wiring.Config(cluster, "")
 	if err != nil {
 		return inspect.Login{}, err
 	}
@@ -44,8 +57,13 @@ func (o Options) Login(address string) (inspect.Login, error) {
 // Reader reads real servers with the monitor's account, and waits at most timeout for each.
 func (o Options) Reader(timeout time.Duration) Reader {
 	return func(ctx context.Context, address string) (inspect.Server, error) {
-		login, err := o.Login(address)
+		cluster, err := o.clusterAt(address)
 		if err != nil {
+			return inspect.Server{}, err
+		}
+		login, loginErr := loginOf(cluster)
+		list, listErr := cluster.ListTable()
+		if err := errors.Join(loginErr, listErr); err != nil {
 			return inspect.Server{}, err
 		}
 		ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -56,6 +74,9 @@ func (o Options) Reader(timeout time.Duration) Reader {
 		}
 		defer conn.Close()
 		s, err := conn.Read(ctx, topology.Settings{Address: login.Address})
+		if err == nil {
+			s.Records, err = conn.Records(ctx, list)
+		}
 		if err == nil && strings.HasPrefix(s.Address, "unix:") {
 			s.Address, err = tcpAddress(s.Variables)
 		}

@@ -31,11 +31,13 @@ func (c Cluster) Recommend(o Options) draft.File {
 		Tables: []draft.Table{{Keys: []draft.Key{{Name: "log_format", Value: draft.String("auto")}}}, c.settings(o)},
 		Notes:  slices.Clone(c.Notes),
 	}
-	for i, name := range names(c.Servers) {
+	taken := names(c.Servers)
+	for i, name := range taken {
 		f.Tables = append(f.Tables, describe(serverTable(o.Name, name, c.Servers[i].Address), c.Servers[i]))
 	}
 	for _, u := range c.Unreachable {
-		t := serverTable(o.Name, fmt.Sprintf("s%d", len(f.Tables)-1), cmp.Or(u.Address, "HOST:PORT"))
+		taken = append(taken, freeName(fmt.Sprintf("s%d", len(taken)+1), taken))
+		t := serverTable(o.Name, taken[len(taken)-1], cmp.Or(u.Address, "HOST:PORT"))
 		t.Comment, t.Disabled = "Not reachable; see the note below.", true
 		f.Tables = append(f.Tables, t)
 		f.Notes = append(f.Notes, fmt.Sprintf("Cannot reach %s, %s: %v. It is commented out, and servers behind it were not found.",
@@ -172,8 +174,30 @@ func describe(t draft.Table, s inspect.Server) draft.Table {
 
 var hostLabel = regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}`)
 
-// names are the servers' host names if those are distinct, else s1, s2 and so on.
+// names are those that the servers have already, and otherwise new ones.
 func names(servers []inspect.Server) []string {
+	taken := make([]string, len(servers))
+	for i := range servers {
+		taken[i] = servers[i].Name
+	}
+	for i, name := range newNames(servers) {
+		if taken[i] == "" {
+			taken[i] = freeName(name, taken)
+		}
+	}
+	return taken
+}
+
+// freeName returns the wanted name, or else the first of s1, s2 and so on that is not taken.
+func freeName(wanted string, taken []string) string {
+	for n := 1; slices.Contains(taken, wanted); n++ {
+		wanted = fmt.Sprintf("s%d", n)
+	}
+	return wanted
+}
+
+// newNames are the servers' host names if those are distinct, else s1, s2 and so on.
+func newNames(servers []inspect.Server) []string {
 	var hosts, numbered []string
 	for i, s := range servers {
 		numbered = append(numbered, fmt.Sprintf("s%d", i+1))

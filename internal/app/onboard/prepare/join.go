@@ -53,6 +53,9 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 		return Plan{}, fmt.Errorf("%s and %s both have server_id %d, and a monitor uses both, so they may be one server; "+
 			"check the address, or give %[2]s its own server_id", others[i].Name, s.Name, s.ServerID)
 	}
+	if err := checkNewcomerOwner(cfg, s); err != nil {
+		return Plan{}, err
+	}
 	if s.Witness {
 		return planWitness(cfg, n.Facts, append(slices.Clone(others), primary.Server), o)
 	}

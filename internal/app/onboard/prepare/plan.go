@@ -24,6 +24,8 @@ type Options struct {
 	Async, EndAsync bool
 	// KeepFlushing leaves sync_binlog and innodb_flush_log_at_trx_commit as they are.
 	KeepFlushing bool
+	// ReplaceIdentity allows servers that belong to another cluster.
+	ReplaceIdentity bool
 	// GTIDTrial is how long MySQL's workload is watched for statements that GTIDs forbid.
 	GTIDTrial time.Duration
 	// Restart, if set, is used for the servers that take no part in replication yet.
@@ -125,6 +127,9 @@ type planner struct {
 // NewPlan decides what to change. The facts are in the order of cfg.Servers. An error means that
 // nothing should be changed.
 func NewPlan(cfg config.Cluster, facts []Facts, o Options) (Plan, error) {
+	if err := checkOwners(cfg, facts, o); err != nil {
+		return Plan{}, err
+	}
 	if p := newPlanner(cfg, facts, o); p.resume() {
 		return p.Plan, nil
 	}

@@ -10,11 +10,12 @@
 - name: Refuse a host that was set up with other secrets
   ansible.builtin.assert:
     that: >-
+      (lockstep_secrets_dir ~ '/cluster_id') is file and
       (lockstep_secrets_dir ~ '/main.key') is file and lockstep_found.results[1].stat.checksum | default('')
       == lookup('file', lockstep_secrets_dir ~ '/main.key', rstrip=false) | hash('sha256')
     fail_msg: >-
-      This host is configured already, but not with the key in {{ lockstep_secrets_dir }}. Restore that directory, or set
-      lockstep_secrets_dir to the directory of the first run. Nothing was changed.
+      This host is configured already, but not with the key and the cluster_id in {{ lockstep_secrets_dir }}. Restore that directory,
+      or set lockstep_secrets_dir to the directory of the first run. Nothing was changed.
     quiet: true
   when: lockstep_found.results | selectattr('stat.exists') | list | length > 0
 
