@@ -20,7 +20,6 @@ func (p *planner) gtidMode() error {
 		return fmt.Errorf("gtid_mode must be turned on for all servers together, but %s; "+
 			"change that, or turn gtid_mode on yourself (docs/special/prepare.md)", obstacle)
 	}
-	p.warnOfEarlierGTIDs()
 	p.unfinished = p.awaitsDelayed()
 	const consistency = "enforce_gtid_consistency"
 	for _, s := range slices.Backward(p.members) { // a replica must not reject what its source still accepts
@@ -47,21 +46,11 @@ func (p *planner) gtidMode() error {
 		}
 		p.step(s, "finish the transactions that have no GTID", append(drain, awaitStatus("Ongoing_anonymous_transaction_count", "0")))
 	}
+	p.markAnonymous()
 	p.gtidStage("ON")
 	p.note("Take a new backup afterwards. With gtid_mode = ON, binary logs from before the change cannot be applied, " +
-		"so older backups cannot be rolled forward on these servers.")
+		"so older backups cannot be rolled forward on these servers, and cannot become their replicas.")
 	return nil
-}
-
-// warnOfEarlierGTIDs is for a primary that has GTIDs, although it assigns none yet. No later check can tell a server
-// that has missed the transactions in between from a complete one.
-func (p *planner) warnOfEarlierGTIDs() {
-	if assigns := p.primary.GTIDMode == "ON" || p.primary.GTIDMode == "ON_PERMISSIVE"; assigns || p.primary.CurrentPos.IsEmpty() {
-		return
-	}
-	p.note("%s has GTIDs from an earlier time. A server that is not in the cluster now, or an older backup, can have the same GTIDs "+
-		"and still lack rows, and MySQL would let it replicate. Add such a server only after restoring a backup that was taken "+
-		"with gtid_mode = ON after this change.", p.Primary)
 }
 
 func (p *planner) gtidStage(mode string) {

@@ -75,6 +75,9 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 	if err := checkUnattached(n, topology.NewGraph(p.servers).Sources(len(others))); err != nil {
 		return Plan{}, err
 	}
+	if err := checkMarks(n, primary); err != nil {
+		return Plan{}, err
+	}
 	p.facts, p.servers = []Facts{*s, *p.primary}, []topology.Server{s.Server.Server, primary.Server}
 	p.servers[0].Replication = nil // a connection that it has is left alone
 	p.graph = topology.NewGraph(p.servers)
