@@ -71,7 +71,10 @@ func (in *inbox) resumeOnRequest(ctx context.Context, s *snapshot.Snapshot, dryR
 		return preview("automatic operations would be resumed%s", effect)
 	}
 	if reopened != "" {
-		in.Store.ByHand.HandBack(stopped.Name)
+		in.Store.Detached.Dismiss()
+		if stopped != nil {
+			in.Store.ByHand.HandBack(stopped.Name)
+		}
 	}
 	reply := in.resume(operation.Record{RequestedBy: requester(ctx)})
 	reply.Text += effect

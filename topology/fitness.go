@@ -54,10 +54,15 @@ func checkDetached(r nominee) Fault {
 	if !r.Detached {
 		return Fault{}
 	}
-	return cmp.Or(r.errant(r.replaced), Fault{"detached", "it was " + detachedEarly, "rejoin " + r.Name})
+	return cmp.Or(r.errant(r.replaced), Fault{"detached", "it was " + r.howDetached(), "rejoin " + r.Name})
 }
 
-const detachedEarly = "detached while the primary still served"
+func (s *Server) howDetached() string {
+	if s.Unconfirmed {
+		return "opened while the primary still answered, and may be only a copy"
+	}
+	return "detached while the primary still served"
+}
 
 func checkAllowed(r nominee) Fault {
 	switch {

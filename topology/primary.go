@@ -82,7 +82,7 @@ func (c chooser) review(current int) Choice {
 		}
 		if i := slices.IndexFunc(c.servers, func(s Server) bool { return s.Detached && s.Writable() }); i >= 0 {
 			stays.Reason += fmt.Sprintf("; %s is writable, but was %s: set it read-only, or make %s replicate from it",
-				c.name(i), detachedEarly, s.Name)
+				c.name(i), c.servers[i].howDetached(), s.Name)
 		}
 	case 1:
 		i := successors[0]
@@ -165,7 +165,7 @@ func (s *Server) exclusion() string {
 	case s.Promotion == MustNot:
 		return "promotion = must_not"
 	case s.Detached:
-		return detachedEarly
+		return s.howDetached()
 	case !s.ReplicationKnown:
 		return "its replication state cannot be read"
 	}

@@ -3,15 +3,17 @@
 package life
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-// switchOverByHand promotes a replica in SQL, without a pause. The monitor has to adopt it, and to repoint the other servers.
+// switchOverByHand promotes a replica in SQL, without a pause, and confirms that with a switchover, as the manual says.
 func (l *life) switchOverByHand() {
 	old, target := l.primary, l.pick(l.replicas())
 	readOnly, position := "read_only", "SELECT @@gtid_binlog_pos"
@@ -24,9 +26,12 @@ func (l *life) switchOverByHand() {
 	suite.Eventually(l.t, func(t testing.TB) bool { return target.MustQuery(t, position) == old.MustQuery(t, position) },
 		patience, poll, "the target has caught up")
 	target.MustExec(l.t, "STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only=0")
+	l.awaitAgreement(incident{"the unconfirmed successor", func(v monitor.View) bool {
+		return len(v.Diagnoses) > 0 && strings.Contains(v.Diagnoses[0].Action, "lockstepctl switchover "+target.Name())
+	}})
+	l.ctl("switchover", target.Name())
 	l.primary = target
 	l.ctl("wait", "primary", target.Name())
 	require.Contains(suite.Safety(l.t), []string{"1", "ON"}, old.MustQuery(l.t, "SELECT @@read_only"), "the former primary")
 	l.awaitHealth()
-	target.MustExec(l.t, "ALTER DEFINER = app EVENT app.bookkeeping ENABLE")
 }

@@ -42,6 +42,9 @@ func PlanSwitchover(c Cluster, p operation.Policy, r Request) (Plan, error) {
 	// Choose the target, and check both servers.
 	w.checkPrimary()
 	w.checkFeeds()
+	if i := c.Index(r.To); i >= 0 && c.Servers[i].Unconfirmed && w.from.ReadOnly == topology.Yes {
+		return w.confirm(i)
+	}
 	i, reason := w.chooseTarget()
 	if i < 0 {
 		return Plan{}, k.err()
@@ -69,11 +72,14 @@ func PlanSwitchover(c Cluster, p operation.Policy, r Request) (Plan, error) {
 	killFirst, killLater := w.killBackups()
 	steps := slices.Concat(killFirst, w.awaitComparison(), w.awaitSchemaChanges(), announceDrain(c, w.from.Name), w.prepareTarget(),
 		w.awaitReadiness(), w.stopWrites(killLater), w.catchUp(), promote)
+	return w.finish(steps, reason)
+}
 
-	// Demote the old primary, and repoint the other replicas.
+// finish adds what follows the promotion: it demotes the old primary, and repoints the other replicas.
+func (w *switchoverPlanner) finish(steps []Step, reason string) (Plan, error) {
 	plan := Plan{
 		Kind: operation.Switchover, From: w.from.Name, To: w.to.Name, Reason: reason + w.detachment() + w.b.lateFollowers(w.to),
-		Overrides: k.overrides, Notes: w.notes(), Lossy: k.mayLose, Steps: steps, pending: c.Pending, vacates: w.stopping(),
+		Overrides: w.k.overrides, Notes: w.notes(), Lossy: w.k.mayLose, Steps: steps, pending: w.c.Pending, vacates: w.stopping(),
 		warning: w.feedWarning(), premise: w.feedsUnchanged(),
 	}
 	if stranded := strandedWarning(&w.to); stranded != "" {
@@ -82,7 +88,7 @@ func PlanSwitchover(c Cluster, p operation.Policy, r Request) (Plan, error) {
 	if w.stopping() {
 		plan.Reason = w.from.Name + " is about to stop; " + plan.Reason
 	}
-	return w.b.withDuties(plan, w.b.primaryDuties(w.to, pl.primarySemiSync().PrimaryOn), w.b.feedDuties(w.to, w.link),
+	return w.b.withDuties(plan, w.b.primaryDuties(w.to, w.b.primarySemiSync().PrimaryOn), w.b.feedDuties(w.to, w.link),
 		w.demote(), w.b.replicaDuties(operation.Switchover, w.to, false))
 }
 

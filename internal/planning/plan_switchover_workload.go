@@ -165,7 +165,7 @@ func (w *switchoverPlanner) notes() (notes []string) {
 	if len(work.Copies) > 0 && w.stopping() {
 		notes = append(notes, "an online schema change would fail, and leave its triggers and "+strings.Join(work.Copies, ", "))
 	}
-	if w.link.SecondsBehind == topology.Yes && w.link.Seconds > 0 {
+	if w.link != nil && w.link.SecondsBehind == topology.Yes && w.link.Seconds > 0 {
 		notes = append(notes, fmt.Sprintf("%s is %d s behind", w.to.Name, w.link.Seconds))
 	}
 	for _, c := range work.Ended[:min(len(work.Ended), mostNoted)] {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/base/reconcile"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/internal/dialect/mariadb"
@@ -31,6 +32,9 @@ const afterStop = 1
 func (pl planner) promotion(to topology.Server, semiSync topology.SemiSync, channel string) promotion {
 	d := dialect.Of(to)
 	prepare, open := []string{d.StopReplica(channel)}, []string{d.SetWritable(), d.ForgetSource(channel)}
+	if to.Unconfirmed && reconcile.Channel(&to, channel) == nil { // an operator has removed it
+		prepare, open = nil, []string{d.SetWritable()}
+	}
 	if !pl.p.LeaveSemiSync && semiSync.PrimaryOn {
 		prepare = append(prepare, d.SemiSyncLike(semiSync)...)
 	}

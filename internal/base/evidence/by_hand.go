@@ -107,6 +107,12 @@ func (w Watch) StopsWrites(s *topology.Server) bool {
 	return w.ofPrimary() && s.Up() && s.ReadOnly == topology.Yes && sameRun
 }
 
+// LeftReplication reports whether a probe that Next has not taken in yet shows that an operator has detached or opened a replica.
+func (w Watch) LeftReplication(s *topology.Server) bool {
+	w = w.Next(Look{Server: s})
+	return w.Change == ChannelRemoved || w.ReadOnly && s.Writable()
+}
+
 // Lasting returns what holds even if the server has restarted, or an operation has gone unseen.
 func (w Watch) Lasting() Watch {
 	if w.Baseline = (Baseline{}); w.Change != ChannelRemoved {

@@ -118,19 +118,23 @@ var Faults = []Group{
 				"10 s, the monitor [releases the commits or replaces the primary](../runbooks/no-failover.md#all-commits-hang). " +
 				"Do not shut the primary down cleanly: that commits the waiting transactions on this server alone"},
 		{Code: "read_only_primary", Verdict: MayBlock,
-			Means: "Do not detach a replica and make it writable for a trial, because it can then become the primary " +
-				"(docs/operate/maintenance.md#trying-a-change-on-a-copy).",
 			Command: "resume", Purpose: "when the primary is to take writes again, resume automatic operations",
 			Offers: []Offer{
 				{Operation: "switchover", If: AwaitsReplica, Unless: MayHaveLostCommits,
 					Text: "%[1]s. Or go on without what only it has: %[2]s"},
 				{Operation: "switchover", Force: true, If: AwaitsReplica | MayHaveLostCommits,
 					Text: "%[1]s. Or go on without what only it has: %[2]s"},
+				{Operation: "switchover", If: Unconfirmed, Unless: MayHaveLostCommits,
+					Text: "%[1]s. Or make it the primary, with all that was written there: %[2]s"},
+				{Operation: "switchover", Force: true, If: Unconfirmed | MayHaveLostCommits,
+					Text: "%[1]s. Or make it the primary, and lose the transactions that it lacks: %[2]s"},
 			},
 			Doc: "Start the server that it [waits for](../runbooks/no-failover.md#after-a-restart-of-all-servers), if it names " +
 				"one. Let an [interrupted reset](../runbooks/reset.md#if-the-reset-is-interrupted) finish. During a pause, " +
 				"or if an operator has [stopped the writes](../operate/maintenance.md#making-the-cluster-read-only), run " +
-				"`lockstepctl resume`. Otherwise `SET GLOBAL read_only=0`, or set `enforce_writable`"},
+				"`lockstepctl resume`. If a replica has been opened, [confirm it](../operate/maintenance.md#moving-the-primary-by-hand) " +
+				"or [discard it](../operate/maintenance.md#trying-a-change-on-a-copy). " +
+				"Otherwise `SET GLOBAL read_only=0`, or set `enforce_writable`"},
 		{Code: "semi_sync_lost", Verdict: LosesCommits,
 			Doc: "The primary has restarted, or another tool has promoted it, with semi-sync off. Run the fault's statements. With " +
 				"`auto_rejoin`, `enforce_read_only` or `enforce_writable`, the monitor does that itself"},

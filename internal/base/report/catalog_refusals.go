@@ -96,7 +96,7 @@ var Refusals = []Group{
 			Doc: "Another server is writable and complete. Name it, or set it read-only"},
 		{Code: "behind", Verdict: MayBlock, Traits: Forcible | ForceLoses,
 			Offers: []Offer{acceptLoss},
-			Doc: "Another replica has more than the named one, or the successor must first fetch transactions from the failed " +
+			Doc: "Another server has more than the named one, or the successor must first fetch transactions from the failed " +
 				"primary"},
 		{Code: "replica_ahead", Verdict: MayBlock, Traits: Forcible | ForceLoses,
 			Offers: []Offer{acceptLoss},

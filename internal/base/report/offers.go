@@ -59,7 +59,7 @@ const (
 	StuckCommits
 	// AwaitsReplica is a restarted primary whose wait for a replica a switchover can end.
 	AwaitsReplica
-	// MayHaveLostCommits is such a primary if that switchover needs force.
+	// MayHaveLostCommits is such a primary, or an Unconfirmed server, if the switchover needs force.
 	MayHaveLostCommits
 	// Resumable is a flashback that can be continued.
 	Resumable
@@ -71,6 +71,8 @@ const (
 	LoginFails
 	// Correctable is an errant replica whose GTIDs an operator can correct without a rebuild.
 	Correctable
+	// Unconfirmed is an opened replica that nobody follows. A switchover has to name that server.
+	Unconfirmed
 )
 
 // Applies reports whether the offer suits the circumstances.

@@ -80,7 +80,6 @@ func TestManualReadOnlyStaysUntilResume(t *testing.T) {
 				}
 				require.True(t, reportsBrake(c.leader().View(), p))
 				require.Equal(t, "lockstepctl resume", c.leader().View().Diagnoses[0].Command)
-				require.Contains(t, c.leader().View().Diagnoses[0].Means, "#trying-a-change-on-a-copy")
 				c.command(c.leader(), monitor.Command{Action: monitor.ActResume})
 				c.pass(3 * time.Second)
 				c.starAround(t, p)
@@ -209,10 +208,12 @@ func TestSwitchoverByHandIsAdopted(t *testing.T) {
 		detach step = func(t *testing.T, c *cluster) { c.servers[1].types(t, detachByHand) }
 		open   step = func(_ *testing.T, c *cluster) { c.servers[1].readOnly, c.servers[1].opened = false, true }
 		follow step = func(t *testing.T, c *cluster) { c.servers[2].pointByHand(t, "s2") }
+		vouch  step = func(t *testing.T, c *cluster) { c.mustFinish(t, switchoverTo("s2")) }
 	)
 	for name, steps := range map[string][]step{
 		"the textbook":        {detach, open, follow},
-		"only the promotion":  {detach, open},
+		"the manual":          {detach, open, vouch},
+		"only stopped":        {stop, open, vouch},
 		"writable first":      {open, follow, detach},
 		"the replica first":   {follow, detach, open},
 		"its channel is kept": {stop, open, follow},

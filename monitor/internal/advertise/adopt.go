@@ -1,6 +1,7 @@
 package advertise
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -50,6 +51,32 @@ func keepCommits(s Input, c topology.Choice) topology.Choice {
 	}
 	return topology.Choice{Name: s.StoppedByHand,
 		Reason: fmt.Sprintf("the primary %s is read-only; %s is not adopted: it lacks transactions of %[1]s", s.StoppedByHand, c.Name)}
+}
+
+// awaitConfirmation keeps the recorded primary against a server that may be a copy for a trial. The record can lag behind a
+// primary that has clients already.
+func (m *memory) awaitConfirmation(s Input, c topology.Choice) topology.Choice {
+	successor, recorded := s.Server(c.Name), s.Server(cmp.Or(s.Recorded, s.StoppedByHand))
+	switch {
+	case successor == nil, c.Name == m.advertised, c.Name == m.promoted:
+		return c
+	case successor.Unconfirmed && recorded != nil:
+		return topology.Choice{Name: recorded.Name,
+			Reason: fmt.Sprintf("%s is the recorded primary; %s is not adopted: no other member follows it", recorded.Name, c.Name)}
+	case s.Unread && recorded == nil && c.Usable && leadsNobody(s, s.Index(c.Name)):
+		return topology.Choice{Reason: "no other member follows " + c.Name + ", and the state table has not been read yet"}
+	}
+	return c
+}
+
+// leadsNobody reports whether server i has no running replica, while another server answers that could be the recorded primary.
+func leadsNobody(s Input, i int) bool {
+	for j := range s.Servers {
+		if sv := &s.Servers[j]; j != i && sv.Up() && sv.SameAs == "" && !sv.Witness && !s.Graph.IsReplica(j) {
+			return len(s.Graph.Replicas(i, true)) == 0
+		}
+	}
+	return false
 }
 
 // unreachable excludes a server that runs and merely rejects the monitor.

@@ -47,3 +47,32 @@ func TestAdoptionRule(t *testing.T) {
 		require.False(t, adopts(change), name)
 	}
 }
+
+func TestOpenedReplicaAwaitsConfirmation(t *testing.T) {
+	t.Parallel()
+	unread := func(s *Input) { s.Unread, s.Recorded, s.Servers[1].Unconfirmed = true, "", false }
+	for name, x := range map[string]struct {
+		change func(*Input, *memory)
+		want   string
+	}{
+		"nobody follows it":         {func(*Input, *memory) {}, "s1"},
+		"it was only chosen":        {func(_ *Input, m *memory) { m.current, m.led = "s2", true }, "s1"},
+		"it has clients already":    {func(_ *Input, m *memory) { m.advertised = "s2" }, "s2"},
+		"this monitor promoted it":  {func(_ *Input, m *memory) { m.promoted = "s2" }, "s2"},
+		"no state table is kept":    {func(s *Input, _ *memory) { s.Recorded, s.StoppedByHand = "", "s1" }, "s1"},
+		"the table is still unread": {func(s *Input, _ *memory) { unread(s) }, ""},
+		"so it is, with a follower": {func(s *Input, _ *memory) {
+			unread(s)
+			s.Servers[2].Replication[0].Host, s.Servers[2].Replication[0].SourceServerID = "10.0.0.2", 2
+		}, "s2"},
+	} {
+		s, m := newStage(election.Primary).Input, memory{}
+		s.Recorded, s.Servers[0].ReadOnly = "s1", topology.Yes
+		s.Servers[1].ReadOnly, s.Servers[1].Replication, s.Servers[1].Unconfirmed = topology.No, nil, true
+		x.change(&s, &m)
+		s.Graph = topology.NewGraph(s.Servers)
+		c := m.awaitConfirmation(s, topology.Choice{Name: "s2", Usable: true})
+		require.Equal(t, x.want, c.Name, name)
+		require.Equal(t, x.want == "s2", c.Usable, name)
+	}
+}

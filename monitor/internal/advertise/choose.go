@@ -28,6 +28,7 @@ func (m *memory) choose(s Input) topology.Choice {
 	c = keepUnlogged(s, c)
 	c = keepWrites(s, c, m.current)
 	c = keepCommits(s, c)
+	c = m.awaitConfirmation(s, c)
 	c = m.preferAlone(s, c)
 	if s.Moving && c.Name != m.current {
 		return topology.Choice{Name: m.current, Reason: "another server is being promoted"}

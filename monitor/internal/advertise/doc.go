@@ -24,8 +24,10 @@
 //     recorded primary also stays against a former primary that lacks its writes or its unlogged rows (recorded.go).
 //  6. A server that may have confirmed commits alone, according to the row "alone", overrules its partner (alone.go).
 //  7. A primary that an operator has set read-only gives way only to a server that has all its transactions (adopt.go).
-//  8. The choice does not change while an operation moves the primary, and a standby cluster has no primary (choose.go).
-//  9. A server that another tool has promoted replaces an unreachable primary once the old locks are gone (adopt.go).
+//  8. A replica that someone has opened while the recorded primary answered may be a copy for a trial. It is chosen only once
+//     another member follows it, or an operation names it (adopt.go, and evidence.Scene.MayBeCopy).
+//  9. The choice does not change while an operation moves the primary, and a standby cluster has no primary (choose.go).
+//  10. A server that another tool has promoted replaces an unreachable primary once the old locks are gone (adopt.go).
 //
 // Another monitor may have moved the primary while this monitor was not looking. A monitor therefore identifies the primary anew if
 // it has advertised none for the notice time, unless it was the primary monitor then and has kept its majority since.

@@ -22,5 +22,6 @@
 //
 // An operator who has set the primary read-only may be moving it by hand. The rules then leave the primary's side of semi-sync on
 // for a replica that may be about to be promoted. They also leave one other server writable if the operator has opened it and it
-// has all transactions of the primary. See by_hand.go.
+// has all transactions of the primary. If that server has written and nobody follows it, the primary stays read-only even across a
+// restart, until the operator has chosen between the two. See by_hand.go.
 package repair
