@@ -23,6 +23,8 @@ type Cluster struct {
 	Graph   topology.Graph
 	// Primary is the index of the chosen primary, up or down; negative for none.
 	Primary int
+	// BarredUntil is before when the primary is not published, because clients may still read from its predecessor.
+	BarredUntil time.Duration
 	// RecordedPrimary is the primary according to the state table; "" if none is recorded.
 	RecordedPrimary string
 	// Successor is the server that an unfinished operation has chosen to replace the primary; "" for none.

@@ -22,9 +22,11 @@ func (r *Run) noteResumption(c Cluster, s Servers) {
 	to, _ := c.server(r.Plan.To)
 	r.search.ongoing = false
 	switch {
-	case !r.promoted || !to.Writable() || r.Record.WritesResumedAt != nil:
-	case !to.SemiSync.Blocks():
+	case !r.promoted || !to.Writable() || r.Record.WritesResumedAt != nil || c.Now < c.BarredUntil:
+	case !to.SemiSync.Blocks() && c.BarredUntil == 0:
 		r.writesResumed(*r.Record.TurnedAt)
+	case !to.SemiSync.Blocks():
+		r.writesResumed(r.journal.date(s))
 	case r.search.observe(c.afterRepointing(r.followUps), c.Index(r.Plan.To), s.Now()):
 	case c.commitsHang(r.Plan.To) == "":
 		r.writesResumed(r.journal.date(s))

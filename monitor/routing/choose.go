@@ -207,8 +207,8 @@ func (r *Router) choose(ctx context.Context, l Level, token Token, t *Tracker, e
 // primaryServes draws whether the primary, as one beside a set of replicas, serves
 // a read.
 func (s *state) primaryServes(set uint64, now time.Duration) bool {
-	p, _ := s.writable(now)
-	if p == nil || s.servers[s.primaryAt].offline || !readLeaseHolds(s.readLeaseEnd, now) {
+	p, _ := s.current(now)
+	if p == nil || s.servers[s.primaryAt].offline {
 		return false
 	}
 	total := p.weight

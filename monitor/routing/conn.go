@@ -164,25 +164,9 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// ensure returns the server connection for the next statement, once that statement may be sent.
-func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, error) {
-	for {
-		rc, err := c.connection(ctx, target)
-		if err != nil || !rc.pool.write {
-			return rc, err
-		}
-		switch leased, err := c.r.awaitReadLease(ctx, rc.node()); {
-		case err != nil:
-			return nil, err
-		case leased:
-			return rc, nil
-		}
-	}
-}
-
-// connection keeps or chooses the server connection. Outside a transaction a conn moves
+// ensure returns the server connection for the next statement. Outside a transaction a conn moves
 // from a replica to the primary when it has to; it does not move back before it is released.
-func (c *conn) connection(ctx context.Context, target statement.Target) (*realConn, error) {
+func (c *conn) ensure(ctx context.Context, target statement.Target) (*realConn, error) {
 	if c.writes() || c.parked != nil || c.forgottenOn != nil {
 		target = statement.Primary
 	}
@@ -200,7 +184,7 @@ func (c *conn) connection(ctx context.Context, target statement.Target) (*realCo
 			}
 			return c.real, nil
 		}
-		if c.r.admits(c.real) == "" && !c.real.unmarked && !c.r.state.Load().draining {
+		if st := c.r.state.Load(); c.r.admitsStatement(st, c.real) == "" && !c.real.unmarked && !st.draining {
 			return c.real, nil
 		}
 		// It was chosen, and perhaps a statement prepared on it, but nothing was done.

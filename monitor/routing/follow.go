@@ -23,7 +23,7 @@ func (r *Router) apply(v View) {
 	old := r.state.Load()
 	now := Now()
 	r.viewed.Store(int64(now))
-	next := &state{primaryAt: -1, reason: v.Reason, last: old.last, readLeaseEnd: old.readLeaseEnd, draining: v.Drain != nil && v.Drain.Hold}
+	next := &state{primaryAt: -1, reason: v.Reason, last: old.last, draining: v.Drain != nil && v.Drain.Hold}
 	var servers []Server
 	servers, next.omitted = r.selectServers(v, old.last)
 	kept := map[string]*Node{}
@@ -48,6 +48,9 @@ func (r *Router) apply(v View) {
 	case v.Primary == "":
 	case i >= 0 && now < v.Until:
 		next.primaryAt, next.until, next.last, next.readLeaseEnd = i, v.Until, next.nodes[i], v.readLeaseEnd
+		if next.renewBy = v.Until; next.last == old.last && !readLeaseHolds(v.readLeaseEnd, now) {
+			next.renewBy = old.renewBy
+		}
 	case i >= 0:
 		next.reason = expiredReason
 	case next.reason == v.Reason:

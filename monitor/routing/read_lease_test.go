@@ -42,18 +42,18 @@ func TestStatementsWaitForTheReadLease(t *testing.T) {
 func TestWaitForTheReadLeaseEnds(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		b := newBed(t, 2)
+		end := Now() + 5*time.Second
+		b.view.Until = end
+		b.readLease(time.Second)
+		time.Sleep(2 * time.Second)
+		b.view.Until = Now() + time.Hour
 		b.readLease(0)
-		began := Now()
-		_, err := b.Primary().ExecContext(t.Context(), "DO 1")
-		require.ErrorIs(t, err, ErrNoPrimary)
-		require.ErrorContains(t, err, reasonReadLease)
-		require.Equal(t, switchoverHold, Now()-began)
-
-		b.view.Until = Now() + time.Second
-		b.show()
-		_, err = b.Primary().ExecContext(t.Context(), "DO 1")
-		require.ErrorContains(t, err, expiredReason)
-		require.Equal(t, b.view.Until, Now())
+		for range 2 { // the second fails at once
+			_, err := b.Primary().ExecContext(t.Context(), "DO 1")
+			require.ErrorIs(t, err, ErrNoPrimary)
+			require.ErrorContains(t, err, readLeaseReason)
+			require.Equal(t, end, Now(), "no sooner than the last view with a read lease would have expired")
+		}
 		require.Zero(t, b.stubs["s1"].count("DO 1"))
 	})
 }
@@ -83,7 +83,7 @@ func TestLockRuleRenewsTheReadLease(t *testing.T) {
 	} {
 		primary, replica := seen("s1", 7, 7, "lockstep", topology.No), seen("s2", 8, 0, "lockstep", topology.Yes)
 		primary.server.SemiSync, replica.server.Evidence = tc.semiSync, tc.replica
-		m := lockMemory{timing: timing, servers: make([]LockServer, 2)}
+		m := lockMemory{timing: timing, majorityOfAll: true, servers: make([]LockServer, 2)}
 		v := m.decide([]sighting{primary, replica}, time.Minute)
 		require.Equal(t, "s1", v.Primary, name)
 		require.Equal(t, tc.want, v.readLeaseEnd, name)

@@ -63,8 +63,9 @@ type state struct {
 	primaryAt int
 	until     time.Duration
 	reason    string
-	// readLeaseEnd is that of the last view that has named a primary.
-	readLeaseEnd time.Duration
+	// readLeaseEnd is that of the view. renewBy is the end of the last view that came with a read lease: statements wait
+	// for a renewal until then, whatever the options say.
+	readLeaseEnd, renewBy time.Duration
 	// draining is true while a switchover holds new writes, which it has done since heldSince.
 	draining  bool
 	heldSince time.Duration
@@ -85,6 +86,17 @@ func (s *state) writable(now time.Duration) (*Node, string) {
 	}
 	return s.nodes[s.primaryAt], ""
 }
+
+// current is writable for a new statement, which must not miss what a successor has confirmed.
+func (s *state) current(now time.Duration) (*Node, string) {
+	n, why := s.writable(now)
+	if n != nil && !readLeaseHolds(s.readLeaseEnd, now) {
+		return nil, readLeaseReason
+	}
+	return n, why
+}
+
+const readLeaseReason = "no replica confirms that the primary has not been replaced"
 
 const expiredReason = "the view has expired: the source has stopped reporting the cluster state; check the monitor"
 
@@ -203,7 +215,7 @@ func (r *Router) replica(ctx context.Context, l Level, avoid *Node) (*sql.DB, *N
 func (r *Router) Ready(ctx context.Context) error {
 	for {
 		moved := r.moved.wait()
-		n, why := r.state.Load().writable(Now())
+		n, why := r.state.Load().current(Now())
 		switch {
 		case r.closed.Load():
 			return ErrClosed

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,7 +122,8 @@ func (s *httpSource) Watch(ctx context.Context, publish func(View)) {
 		if !readLeaseHolds(v.readLeaseEnd, Now()) {
 			return min(s.cfg.Poll, lookAgain)
 		}
-		return max(min(s.cfg.Poll, (v.usableUntil()-Now())/3), minPoll) // in time to renew it, were the daemon slow
+		end := min(v.Until, cmp.Or(v.readLeaseEnd, v.Until))
+		return max(min(s.cfg.Poll, (end-Now())/3), minPoll) // in time to renew it, were the daemon slow
 	})
 }
 

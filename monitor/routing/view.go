@@ -32,6 +32,9 @@ type View struct {
 	readLeaseEnd time.Duration
 }
 
+// readLeaseHolds reports whether no successor can have confirmed a write. An end of zero is that of the view.
+func readLeaseHolds(end, now time.Duration) bool { return end == 0 || now < end }
+
 // Server is one server of a View.
 type Server struct {
 	Name string

@@ -63,6 +63,14 @@ func (p *patience) start(r *Router, held bool) bool {
 	return now < p.until
 }
 
+// awaitRenewal lets a statement that found no current primary in a state wait for the read lease, if that is what it lacks.
+func (p *patience) awaitRenewal(st *state) {
+	now := Now()
+	if n, _ := st.writable(now); n != nil && !readLeaseHolds(st.readLeaseEnd, now) && now < st.renewBy {
+		p.began, p.until = cmp.Or(p.began, now), max(p.until, st.renewBy)
+	}
+}
+
 // switchoverHold is the least time for which writes wait during a switchover, as on the write port by default.
 const switchoverHold = 15 * time.Second
 
@@ -91,7 +99,10 @@ func (r *Router) bindWrite(ctx context.Context, user *conn) (*realConn, error) {
 			return nil, ErrClosed
 		}
 		st := r.state.Load()
-		n, reason := st.writable(Now())
+		n, reason := st.current(Now())
+		if n == nil {
+			p.awaitRenewal(st)
+		}
 		if st.draining {
 			n, reason = nil, errHeld.Error()
 		}
@@ -206,11 +217,22 @@ func (r *Router) suspectPrimary(n *Node) {
 // admits says why a connection must not be written to any more, "" if it may.
 func (r *Router) admits(c *realConn) string {
 	n, why := r.state.Load().writable(Now())
+	return r.objection(c, n, why)
+}
+
+// admitsStatement is admits for a statement that has yet to be checked against the read lease.
+func (r *Router) admitsStatement(st *state, c *realConn) string {
+	n, why := st.current(Now())
+	return r.objection(c, n, why)
+}
+
+// objection compares a connection with the primary n, which is nil for a reason if there is none.
+func (r *Router) objection(c *realConn, n *Node, reason string) string {
 	switch {
 	case r.closed.Load():
 		return ErrClosed.Error()
 	case n == nil:
-		return "there is no primary now: " + why
+		return "there is no primary now: " + reason
 	case n != c.node():
 		return "the primary is now " + n.name
 	case c.gen != c.pool.gen.Load():
@@ -219,23 +241,22 @@ func (r *Router) admits(c *realConn) string {
 	return ""
 }
 
-// readmit is admits for a connection in a transaction: where there is no primary
+// readmit is admitsStatement for a connection in a transaction: where there is no primary
 // just now, it waits for one as long as writes are held.
 func (r *Router) readmit(ctx context.Context, c *realConn) string {
-	if r.admits(c) == "" {
+	if r.admitsStatement(r.state.Load(), c) == "" {
 		return ""
 	}
 	var p patience
 	for {
 		moved := r.moved.wait()
-		why := r.admits(c)
-		if why == "" || r.closed.Load() || c.gen != c.pool.gen.Load() {
+		st := r.state.Load()
+		n, reason := st.current(Now())
+		why := r.objection(c, n, reason)
+		if n != nil || r.closed.Load() || c.gen != c.pool.gen.Load() {
 			return why
 		}
-		st := r.state.Load()
-		if n, _ := st.writable(Now()); n != nil {
-			return r.admits(c) // the primary may have returned just now
-		}
+		p.awaitRenewal(st)
 		if !p.start(r, st.draining) || pauseFor(ctx, moved, min(lookAgain, p.until-Now())) != nil {
 			return why
 		}

@@ -19,7 +19,7 @@ type ReadLeaseTerms struct {
 
 // ReadLease returns the terms for a timing.
 func ReadLease(t locks.Timing) ReadLeaseTerms {
-	return ReadLeaseTerms{Heard: t.Interval + t.Timeout, Published: t.Interval + t.Timeout/2, Unreplaced: t.Timeout / 4}
+	return ReadLeaseTerms{Heard: t.Interval + t.Timeout*5/4, Published: t.Interval + t.Timeout/2, Unreplaced: t.Timeout / 4}
 }
 
 // Outlasting returns the terms as another host has to wait for them, whose clock may be faster.

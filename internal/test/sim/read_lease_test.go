@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -84,6 +85,10 @@ func TestReadLeasesEndBeforeTheSuccessorIsPublished(t *testing.T) {
 		"freeze":                           {4600 * time.Millisecond, func(s leaseScene) { s.old.freeze(s.forever) }},
 		"cut off with a secondary":         {4600 * time.Millisecond, func(s leaseScene) { s.cutOff(s.beside) }},
 		"cut off with the primary monitor": {6 * time.Second, func(s leaseScene) { s.cutOff(s.first) }},
+		"the primary monitor loses its sessions unawares": {6500 * time.Millisecond, func(s leaseScene) {
+			s.cutOff(s.first)
+			s.endSessions(s.first, s.old)
+		}},
 		"only cut off from the replicas": {7 * time.Second, func(s leaseScene) {
 			s.cutOff(s.monitors...)
 			for _, m := range s.monitors {
@@ -123,9 +128,14 @@ func TestRequestsPassWhileNoSuccessorIsPossible(t *testing.T) {
 		"a replica is silent": func(s leaseScene) { s.replicas[0].freeze(s.forever) },
 		"a replica crashes":   func(s leaseScene) { s.replicas[0].crash("crash") },
 		"a short stall":       func(s leaseScene) { s.old.freeze(s.began + 1900*time.Millisecond) },
+		"both replicas stall": func(s leaseScene) {
+			for _, r := range s.replicas {
+				r.freeze(s.began + 1200*time.Millisecond)
+			}
+		},
 		"a short cut from the replicas": func(s leaseScene) {
 			for _, r := range s.replicas {
-				s.net.part(s.beside.name, r.name, s.began+300*time.Millisecond)
+				s.net.part(s.beside.name, r.name, s.began+500*time.Millisecond)
 			}
 		},
 		"the replicas receive nothing": func(s leaseScene) {
@@ -172,5 +182,41 @@ func TestOldPrimaryOfASplitPairGetsNoRequests(t *testing.T) {
 		c.requireAlone(t, s2)
 		require.True(t, old.holds())
 		require.False(t, other.holds())
+
+		s2.crash("crash")
+		c.net.heal()
+		until(t, c, 20*time.Second, 100*time.Millisecond, func() bool {
+			for _, m := range c.monitors {
+				p, _, ok := m.Primary()
+				require.True(t, !ok || p.Name != s1.name || m.holds(), "%s serves the old primary while the successor is down", m.name)
+			}
+			return false
+		})
+	})
+}
+
+func TestFailoverEndsAfterThePublication(t *testing.T) {
+	t.Parallel()
+	eachLeaseScene(t, func(s leaseScene) {
+		s.old.freeze(s.forever)
+		until(t, s.cluster, time.Minute, 10*time.Millisecond, func() bool {
+			records := s.first.Operations()
+			return len(records) > 0 && records[0].EndedAt != nil
+		})
+		require.NotSame(t, s.old, s.check.published, "seed %d", s.seed)
+		published := epoch.Add(s.check.publishedAt)
+		require.WithinDuration(t, published, *s.first.Operations()[0].WritesResumedAt, 100*time.Millisecond, "seed %d", s.seed)
+	})
+}
+
+func TestMonitorWithoutReplicasSaysThatItsClientsWait(t *testing.T) {
+	t.Parallel()
+	eachLeaseScene(t, func(s leaseScene) {
+		for _, r := range s.replicas {
+			s.net.part(s.beside.name, r.name, s.forever)
+		}
+		s.w.run(s.w.now + 10*time.Second)
+		require.True(t, s.beside.holds())
+		require.Contains(t, fmt.Sprint(s.beside.View().WithReport().Diagnoses), "clients wait until it reaches a replica", "seed %d", s.seed)
 	})
 }

@@ -42,6 +42,8 @@ type Input struct {
 	TrustEvidence bool
 	// Moving is true while an operation moves the primary, and Promoting while the outcome of its promotion is unknown.
 	Moving, Promoting bool
+	// FailingOver is true if that operation is a failover.
+	FailingOver bool
 	// Standby is true for a cluster that only replicates from elsewhere.
 	Standby bool
 
@@ -122,7 +124,7 @@ type Publisher struct {
 // Primary returns what is known about the primary.
 func (p *Publisher) Primary() snapshot.Primary {
 	m := &p.memory
-	return snapshot.Primary{Current: m.current, Advertised: m.advertised, Led: m.led, Unverified: m.unverified}
+	return snapshot.Primary{Current: m.current, Advertised: m.advertised, Led: m.led, Unverified: m.unverified, BarredUntil: m.barredUntil}
 }
 
 // Decide returns the offer of a tick. The caller carries out its lock actions and then calls Confirm.
@@ -152,6 +154,9 @@ func (p *Publisher) Confirm(o Offer, s *snapshot.Snapshot) {
 // but may not have waited for the read leases on that server.
 func (p *Publisher) Promoted(server string, at time.Duration) {
 	barredUntil := p.reads.end(p.memory.current, at)
+	if p.memory.promoted != "" { // the leases on an earlier primary may not have ended either
+		barredUntil = max(barredUntil, p.memory.barredUntil)
+	}
 	p.memory = memory{current: server, promoted: server, advertisedAt: at, led: true, barredUntil: barredUntil}
 }
 

@@ -17,6 +17,7 @@ type readLeases struct {
 	// majoritySince identifies the majority of this monitor; zero for none. vacated is snapshot.Snapshot.Vacated at its start.
 	majoritySince time.Duration
 	vacated       bool
+	failingOver   bool
 }
 
 // observe takes in a tick.
@@ -25,6 +26,7 @@ func (r *readLeases) observe(in Input) {
 		Now: in.Now, Timing: in.Timing, Mode: in.Election.Tally.Mode, Servers: in.Servers, Rows: in.Rows, Graph: in.Graph, Evidence: in.evidence,
 	}
 	r.leases.Observe(&r.sight)
+	r.failingOver = in.FailingOver
 	if r.majoritySince != in.Election.Since {
 		r.majoritySince, r.vacated = in.Election.Since, in.Vacated
 	}
@@ -45,5 +47,7 @@ func (r *readLeases) end(former string, promotedAt time.Duration) time.Duration 
 	if i < 0 || r.sight.Mode == election.None {
 		return 0
 	}
-	return r.leases.End(&r.sight, follower.Succession{Former: i, At: promotedAt, MajoritySince: r.majoritySince, Vacated: r.vacated})
+	return r.leases.End(&r.sight, follower.Succession{
+		Former: i, At: promotedAt, Failover: r.failingOver, MajoritySince: r.majoritySince, Vacated: r.vacated,
+	})
 }

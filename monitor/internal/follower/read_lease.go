@@ -106,7 +106,11 @@ func (l *ReadLeases) Renew(s *Sight, p int, published bool) ReadLease {
 	if s.Mode == election.None || len(s.Servers) == 1 || primary.SemiSync.Weakness() != "" {
 		return ReadLease{}
 	}
-	l.until = max(l.until, s.unreplacedAt(p)+terms.Unreplaced)
+	l.until = max(l.until, s.attachedAt(p)+terms.Unreplaced)
+	// Without a majority of all servers, a successor may have confirmed writes and stopped again while the lease had lapsed.
+	if uninterrupted := l.until != 0 && s.Now-l.until < s.Timing.Lease; uninterrupted || s.Mode == election.MajorityOfAll {
+		l.until = max(l.until, s.othersClosedAt(p)+terms.Unreplaced)
+	}
 	if published {
 		l.until = max(l.until, min(l.unrevokedUntil(s, p), primary.SentAt+terms.Published))
 	}
@@ -143,25 +147,31 @@ func (l *ReadLeases) unrevokedUntil(s *Sight, p int) (until time.Duration) {
 	return until
 }
 
-// unreplacedAt is the last instant at which server p is known to have had no successor. Either a replica still had its
-// channel to that server, or no other server took writes.
-func (s *Sight) unreplacedAt(p int) time.Duration {
-	attachedAt, allClosedAt := locks.Unused, s.Now
+// attachedAt is the last instant at which a replica is known to have had its channel to server p.
+func (s *Sight) attachedAt(p int) time.Duration {
+	at := locks.Unused
 	for i := range s.Servers {
-		sv := &s.Servers[i]
-		if i == p || sv.SameAs != "" {
-			continue
-		}
-		if sv.Up() && topology.LinkTo(s.Servers, s.Graph, p, i) != nil {
-			attachedAt = max(attachedAt, sv.SentAt)
-		}
-		if closed := sv.Up() && sv.ReadOnly == topology.Yes || sv.Evidence == topology.Refused; closed {
-			allClosedAt = min(allClosedAt, sv.SentAt)
-		} else {
-			allClosedAt = locks.Unused
+		if sv := &s.Servers[i]; sv.Up() && sv.SameAs == "" && topology.LinkTo(s.Servers, s.Graph, p, i) != nil {
+			at = max(at, sv.SentAt)
 		}
 	}
-	return max(attachedAt, allClosedAt)
+	return at
+}
+
+// othersClosedAt is the last instant at which all servers but server p are known to have taken no writes.
+func (s *Sight) othersClosedAt(p int) time.Duration {
+	at := s.Now
+	for i := range s.Servers {
+		sv := &s.Servers[i]
+		switch closed := sv.Up() && sv.ReadOnly == topology.Yes || sv.Evidence == topology.Refused; {
+		case i == p || sv.SameAs != "":
+		case closed:
+			at = min(at, sv.SentAt)
+		default:
+			return locks.Unused
+		}
+	}
+	return at
 }
 
 // Succession is a promotion by this process.
@@ -169,6 +179,8 @@ type Succession struct {
 	// Former is the position of the replaced primary, and At is when the promotion had been answered.
 	Former int
 	At     time.Duration
+	// Failover is false for a switchover, in which the holders of read leases take part.
+	Failover bool
 	// MajoritySince is when this process gained the majority. Vacated is true if its predecessor's locks had not timed out.
 	MajoritySince time.Duration
 	Vacated       bool
@@ -177,7 +189,7 @@ type Succession struct {
 // End returns from when on nobody has a read lease on a replaced primary; zero if that server answers no reads, or has no such leases.
 func (l *ReadLeases) End(s *Sight, c Succession) time.Duration {
 	former, terms := &s.Servers[c.Former], lockconn.ReadLease(s.Timing).Outlasting()
-	if !mayServeUnnoticed(former) {
+	if former.Up() && !c.Failover || !mayServeUnnoticed(former) {
 		return 0
 	}
 	var revoked time.Duration
@@ -190,8 +202,8 @@ func (l *ReadLeases) End(s *Sight, c Succession) time.Duration {
 			revoked = max(revoked, min(sv.StartedAt, c.MajoritySince)+s.Timing.Lease)
 		}
 	}
-	if c.Vacated { // that monitor has stopped renewing, but a router may still have its last view
-		revoked = max(revoked, c.MajoritySince+terms.Published)
+	if c.Vacated { // that monitor may not know that its sessions have ended
+		revoked = max(revoked, c.MajoritySince+s.Timing.Lease)
 	}
 	if at, known := l.unpublishedAt[former.Name]; known {
 		revoked = min(revoked, at+terms.Published)
@@ -219,11 +231,11 @@ func (l *ReadLeases) Withdrawn(s *Sight) Withdrawal {
 }
 
 // mayServeUnnoticed reports whether a failed primary may have read leases, and still answer their holders. A server that
-// has stopped or restarted has closed their connections, and they have taken part in a switchover.
+// has stopped or restarted has closed their connections.
 func mayServeUnnoticed(former *topology.Server) bool {
 	knownToBeLossy := (former.SemiSync.Known || former.SemiSync.NoPlugin) && former.SemiSync.Weakness() != ""
 	switch former.Evidence {
-	case topology.Answered, topology.Refused, topology.ShuttingDown, topology.Outdated:
+	case topology.Refused, topology.ShuttingDown, topology.Outdated:
 		return false
 	default:
 		return !knownToBeLossy

@@ -44,6 +44,8 @@ type Primary struct {
 	Led bool
 	// Unverified is true if Current has restarted and has not yet been compared with its replicas.
 	Unverified bool
+	// BarredUntil is before when Current is not published, because clients may still use its predecessor.
+	BarredUntil time.Duration
 }
 
 // Fault is a problem that an operator can fix. Remedy has only the manual steps: the catalog offers the operations.

@@ -26,6 +26,8 @@ func (v diagnoser) consequence(outlook string) string {
 	writes, but, and := "Writes continue", ", but ", ", and "
 	if Obstacle(v.View, v.Primary.Name).Code != "" {
 		writes, but, and = "Only clients that are already connected can write", and, but
+	} else if v.holdsRequests() {
+		writes, but, and = "This monitor's clients wait until it reaches a replica of "+v.Primary.Name, and, but
 	}
 	switch {
 	case v.Readiness.Ready:
@@ -35,6 +37,9 @@ func (v diagnoser) consequence(outlook string) string {
 	}
 	return writes + but + outlook + "."
 }
+
+// holdsRequests reports whether the read lease has ended.
+func (v diagnoser) holdsRequests() bool { return v.ReadLeaseMS != nil && *v.ReadLeaseMS == 0 }
 
 // failoverOutlook says what some blockers do to a failover. It is "" for none, in an outage and in a standby.
 func (v diagnoser) failoverOutlook(blockers ...readiness.Blocker) string {

@@ -40,7 +40,9 @@ func (v diagnoser) outageBegan() time.Time {
 func (v diagnoser) diagnoseOutage() (Diagnosis, []FaultView) {
 	d, explained := v.outageCause()
 	effect := "Applications have no primary"
-	if v.Primary != nil {
+	if v.holdsRequests() {
+		effect = "Writes are blocked, and so are reads through the write port"
+	} else if v.Primary != nil {
 		effect = "Writes are blocked"
 	} else if v.outageUnconfirmed() {
 		effect = "This monitor offers no primary"

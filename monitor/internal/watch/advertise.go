@@ -21,6 +21,7 @@ func (w *Watcher) advertise(
 ) (*snapshot.Snapshot, advertise.Offer) {
 	in := advertise.Input{Snapshot: elected, Probed: probed, Moving: w.Runner.Moving(), TrustEvidence: w.Env.Policy.TrustEvidence}
 	in.Promoting = in.Moving && w.Runner.Current().Promoting()
+	in.FailingOver = in.Moving && w.Runner.Current().Plan.Kind == operation.Failover
 	if w.Store.Persistent() { // otherwise other monitors may have moved it since
 		in.Recorded, in.RecordedAt = w.Store.State().Primary, w.Store.State().PrimaryAt
 		in.Replaced, in.Successor = w.Store.State().Replaced, w.Store.State().Intent.To
