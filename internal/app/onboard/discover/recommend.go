@@ -111,8 +111,7 @@ func (c Cluster) settings(o Options) draft.Table {
 	t.Add("auto_rejoin", on, "")
 	t.Add("auto_ack_after", draft.String("2m"), "Allow the next failover once all servers have been healthy for this long.")
 	t.Add("silent_primary_delay", draft.String("3s"), "Replace a frozen or cut-off primary after this long, without waiting for its locks to expire. "+
-		"It needs lossless semi-sync and loses no confirmed write, but a stall this long causes a failover, "+
-		"and reads from the old primary can be stale for a few seconds.")
+		"It needs lossless semi-sync and loses no confirmed write, but a stall this long causes a failover.")
 	t.Add("auto_flashback", on, "Undo the unconfirmed commits that keep a former primary from rejoining. For that, the monitor's account "+
 		"can read and change all data.")
 	t.Add("salvage_dir", draft.Expanded("${STATE_DIRECTORY:-.}/salvage"), "They are saved first: below /var/lib/lockstep with the "+
