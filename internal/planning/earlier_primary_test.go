@@ -92,7 +92,8 @@ func TestForcedFailoverAfterRestartsPicksNoSideOfAFork(t *testing.T) {
 	require.Equal(t, []operation.Refusal{{Code: "diverged",
 		Text: "the replicas have different histories, and it is not known which has the last writes of s1: " +
 			"s2 has 0-1-21 and has logged 0-2-16,0-1-21; s3 has 0-2-36",
-		Remedy: "start s1 again; or compare the replicas, and name the one to keep: lockstepctl failover SERVER --force"}}, refused.Refusals)
+		Remedy: "start s1 again; or compare the replicas, and name the one to keep: lockstepctl failover SERVER --force"}},
+		refused.Refusals)
 
 	for _, name := range []string{"s2", "s3"} {
 		p, err := plan(Request{To: name, Force: true}, "0-2-16,0-1-21", "0-2-36")

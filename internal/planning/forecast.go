@@ -258,7 +258,8 @@ func (f *Forecast) addOutage(s Sight, sel selector, chosen succession) {
 	}
 	stopTakes := attach.SteadyNetTimeout(&s.Servers[to], s.Servers, s.Policy.SilentPrimaryDelay)
 	f.Hang = max(s.silenceLasts(revokes, s.Leader.BesidePrimary), stopTakes)
-	if s.Mode != election.None && s.Servers[s.Primary].SemiSync.Weakness() == "" {
+	overtakesViews := revokes || s.Mode == election.MajorityOfRunning
+	if overtakesViews && s.Servers[s.Primary].SemiSync.Weakness() == "" {
 		f.Hang += lockconn.ReadLease(s.Timing).Unreplaced
 	}
 	after := sel.freeing(to) + s.expectedCatchUp(to) + lockconn.FailoverRoundTrips*s.Leader.RoundTrip

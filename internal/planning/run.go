@@ -133,17 +133,13 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	if r.Ended() || r.promoted != wasPromoted {
 		return pollPause // the new primary is published before the other duties begin
 	}
-	// Until the new primary is published, only its replicas are dealt with: events and SQL files would write there.
-	barred := r.promoted && c.Now < c.BarredUntil
-	if keeps && r.promoted {
-		r.beginDuties(c, k, func(d reconcile.Duty) bool {
-			return !barred || d.Task == reconcile.Follow || d.Task == reconcile.Confirm
-		})
-	}
-	again := r.advanceFollowUps(ctx, c, s)
-	if again == 0 && barred {
+	if r.promoted && c.Now < c.BarredUntil {
 		return c.BarredUntil - c.Now
 	}
+	if keeps && r.promoted {
+		r.beginDuties(c, k, func(reconcile.Duty) bool { return true })
+	}
+	again := r.advanceFollowUps(ctx, c, s)
 	if again == 0 && !r.Ended() {
 		if pause := r.awaitSearch(s); pause > 0 {
 			return pause

@@ -98,7 +98,8 @@ func (r EventRecord) LacksOnlyCreations(primary string, events []Event) bool {
 
 // Agrees reports whether two records differ at most in Newest.
 func (r EventRecord) Agrees(other EventRecord) bool {
-	return r.Primary == other.Primary && r.ServerID == other.ServerID && r.Prompt == other.Prompt && slices.Equal(r.Disabled, other.Disabled)
+	return r.Primary == other.Primary && r.ServerID == other.ServerID && r.Prompt == other.Prompt &&
+		slices.Equal(r.Disabled, other.Disabled)
 }
 
 func (r EventRecord) lists(e Event) bool {

@@ -217,6 +217,7 @@ func TestMonitorWithoutReplicasSaysThatItsClientsWait(t *testing.T) {
 		}
 		s.w.run(s.w.now + 10*time.Second)
 		require.True(t, s.beside.holds())
-		require.Contains(t, fmt.Sprint(s.beside.View().WithReport().Diagnoses), "clients wait until it reaches a replica", "seed %d", s.seed)
+		said := fmt.Sprint(s.beside.View().WithReport().Diagnoses)
+		require.Contains(t, said, "clients wait until it reaches a replica", "seed %d", s.seed)
 	})
 }

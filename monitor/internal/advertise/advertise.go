@@ -42,8 +42,8 @@ type Input struct {
 	TrustEvidence bool
 	// Moving is true while an operation moves the primary, and Promoting while the outcome of its promotion is unknown.
 	Moving, Promoting bool
-	// FailingOver is true if that operation is a failover.
-	FailingOver bool
+	// Overtaking is true if that operation is a failover which may promote while views still name the old primary.
+	Overtaking bool
 	// Standby is true for a cluster that only replicates from elsewhere.
 	Standby bool
 

@@ -17,16 +17,18 @@ type readLeases struct {
 	// majoritySince identifies the majority of this monitor; zero for none. vacated is snapshot.Snapshot.Vacated at its start.
 	majoritySince time.Duration
 	vacated       bool
-	failingOver   bool
+	// overtaking is Input.Overtaking.
+	overtaking bool
 }
 
 // observe takes in a tick.
 func (r *readLeases) observe(in Input) {
 	r.sight = follower.Sight{
-		Now: in.Now, Timing: in.Timing, Mode: in.Election.Tally.Mode, Servers: in.Servers, Rows: in.Rows, Graph: in.Graph, Evidence: in.evidence,
+		Now: in.Now, Timing: in.Timing, Mode: in.Election.Tally.Mode,
+		Servers: in.Servers, Rows: in.Rows, Graph: in.Graph, Evidence: in.evidence,
 	}
 	r.leases.Observe(&r.sight)
-	r.failingOver = in.FailingOver
+	r.overtaking = in.Overtaking
 	if r.majoritySince != in.Election.Since {
 		r.majoritySince, r.vacated = in.Election.Since, in.Vacated
 	}
@@ -44,10 +46,10 @@ func (r *readLeases) attach(in Input, o Offer) Offer {
 // end is from when on the successor of a server may be published, if it was promoted at an instant.
 func (r *readLeases) end(former string, promotedAt time.Duration) time.Duration {
 	i := snapshot.Index(r.sight.Servers, former)
-	if i < 0 || r.sight.Mode == election.None {
+	if i < 0 || !r.overtaking || r.sight.Mode == election.None {
 		return 0
 	}
 	return r.leases.End(&r.sight, follower.Succession{
-		Former: i, At: promotedAt, Failover: r.failingOver, MajoritySince: r.majoritySince, Vacated: r.vacated,
+		Former: i, At: promotedAt, MajoritySince: r.majoritySince, Vacated: r.vacated,
 	})
 }

@@ -174,13 +174,11 @@ func (s *Sight) othersClosedAt(p int) time.Duration {
 	return at
 }
 
-// Succession is a promotion by this process.
+// Succession is a promotion by this process while views may still name the former primary.
 type Succession struct {
 	// Former is the position of the replaced primary, and At is when the promotion had been answered.
 	Former int
 	At     time.Duration
-	// Failover is false for a switchover, in which the holders of read leases take part.
-	Failover bool
 	// MajoritySince is when this process gained the majority. Vacated is true if its predecessor's locks had not timed out.
 	MajoritySince time.Duration
 	Vacated       bool
@@ -189,7 +187,7 @@ type Succession struct {
 // End returns from when on nobody has a read lease on a replaced primary; zero if that server answers no reads, or has no such leases.
 func (l *ReadLeases) End(s *Sight, c Succession) time.Duration {
 	former, terms := &s.Servers[c.Former], lockconn.ReadLease(s.Timing).Outlasting()
-	if former.Up() && !c.Failover || !mayServeUnnoticed(former) {
+	if !mayServeUnnoticed(former) {
 		return 0
 	}
 	var revoked time.Duration
@@ -234,10 +232,6 @@ func (l *ReadLeases) Withdrawn(s *Sight) Withdrawal {
 // has stopped or restarted has closed their connections.
 func mayServeUnnoticed(former *topology.Server) bool {
 	knownToBeLossy := (former.SemiSync.Known || former.SemiSync.NoPlugin) && former.SemiSync.Weakness() != ""
-	switch former.Evidence {
-	case topology.Refused, topology.ShuttingDown, topology.Outdated:
-		return false
-	default:
-		return !knownToBeLossy
-	}
+	crashed := former.Evidence == topology.Refused && former.PeerClosed
+	return !knownToBeLossy && !crashed && former.Evidence != topology.ShuttingDown && former.Evidence != topology.Outdated
 }
