@@ -58,6 +58,8 @@ func (f *failoverPlanner) plan() (Plan, error) {
 		return f.adopt(i)
 	}
 
+	f.checkUndecided()
+
 	// Choose the successor, and the donor: the most advanced replica, which is usually the same server.
 	s := f.chooseSuccessor(selector{f.pl}.candidates())
 	if err := k.err(); err != nil {

@@ -45,6 +45,7 @@ func PlanSwitchover(c Cluster, p operation.Policy, r Request) (Plan, error) {
 	if i := c.Index(r.To); i >= 0 && c.Servers[i].Unconfirmed && w.from.ReadOnly == topology.Yes {
 		return w.confirm(i)
 	}
+	w.checkUndecided()
 	i, reason := w.chooseTarget()
 	if i < 0 {
 		return Plan{}, k.err()

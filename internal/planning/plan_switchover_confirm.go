@@ -42,6 +42,14 @@ func (w *switchoverPlanner) confirm(i int) (Plan, error) {
 	return w.finish(steps, reason)
 }
 
+// checkUndecided refuses to pass over a server that an operator may be making the primary.
+func (w *switchoverPlanner) checkUndecided() {
+	if s := w.c.Facts().Undecided(); s != nil && w.from.ReadOnly == topology.Yes {
+		w.k.doubt("elsewhere_ahead", "run lockstepctl switchover "+s.Name+", or discard that copy as lockstepctl explain says",
+			"%s has been opened by hand, and another primary would lack what was written there", s.Name)
+	}
+}
+
 // checkOpened refuses a server that lacks transactions or is unfit. That it has left replication is what the operator confirms.
 func (w *switchoverPlanner) checkOpened(i int) {
 	servers := slices.Clone(w.c.Servers)

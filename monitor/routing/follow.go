@@ -48,7 +48,7 @@ func (r *Router) apply(v View) {
 	case v.Primary == "":
 	case i >= 0 && now < v.Until:
 		next.primaryAt, next.until, next.last, next.readLeaseEnd = i, v.Until, next.nodes[i], v.readLeaseEnd
-		if next.renewBy = v.Until; next.last == old.last && !readLeaseHolds(v.readLeaseEnd, now) {
+		if next.renewBy = v.Until; old.primaryAt >= 0 && next.last == old.last && !readLeaseHolds(v.readLeaseEnd, now) {
 			next.renewBy = old.renewBy
 		}
 	case i >= 0:

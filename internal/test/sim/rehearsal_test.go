@@ -101,6 +101,34 @@ func TestCopyIsNotAdopted(t *testing.T) {
 	}
 }
 
+func TestSwitchoverDoesNotPassOverACopy(t *testing.T) {
+	t.Parallel()
+	onBothFlavors(t, "as by the stop hook", func(t *testing.T, c *cluster) {
+		s, trial := rehearse(t, c, atOnce)
+		c.mustRefuse(t, monitor.Command{Action: monitor.ActSwitchover, From: "s1"}, "elsewhere_ahead", "s3 has been opened by hand")
+		c.mustRefuse(t, switchoverTo("s2"), "elsewhere_ahead", "s3 has been opened by hand")
+		c.awaitsDecision(t, s, trial)
+	})
+}
+
+func TestServerThatWasOncePromotedCanBeACopy(t *testing.T) {
+	t.Parallel()
+	onBothFlavors(t, "after a move back by hand", func(t *testing.T, c *cluster) {
+		s1, s2, s3 := c.servers[0], c.servers[1], c.servers[2]
+		c.mustFinish(t, switchoverTo("s3"))
+		c.rest()
+		s3.stopWrites(time.Hour)
+		c.rest()
+		s1.types(t, detachByHand)
+		s1.readOnly, s1.opened = false, true
+		s2.pointByHand(t, "s1")
+		c.pass(time.Minute)
+		c.starAround(t, s1)
+		s, trial := rehearse(t, c, atOnce)
+		c.awaitsDecision(t, s, trial)
+	})
+}
+
 func TestCopyInAPair(t *testing.T) {
 	t.Parallel()
 	for name, meet := range takeovers {
@@ -153,8 +181,12 @@ func TestCopyOutlastsThePrimary(t *testing.T) {
 			c.servers[1].pointByHand(t, "s3")
 			return c.servers[2]
 		},
-		"discarded": func(_ *testing.T, c *cluster) *server {
+		"discarded": func(t *testing.T, c *cluster) *server {
 			c.servers[2].readOnly, c.servers[2].opened = true, false
+			c.rest()
+			require.False(t, c.ran(operation.Failover), "a restart would close the copy too")
+			c.mustRefuse(t, monitor.Command{Action: monitor.ActFailover}, "elsewhere_ahead", "s3 has been opened by hand")
+			c.mustFinish(t, monitor.Command{Action: monitor.ActFailover, Server: "s2"})
 			return c.servers[1]
 		},
 	} {

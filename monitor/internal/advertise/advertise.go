@@ -154,7 +154,7 @@ func (p *Publisher) Confirm(o Offer, s *snapshot.Snapshot) {
 // but may not have waited for the read leases on that server.
 func (p *Publisher) Promoted(server string, at time.Duration) {
 	barredUntil := p.reads.end(p.memory.current, at)
-	if p.memory.promoted != "" { // the leases on an earlier primary may not have ended either
+	if p.memory.promoted != "" && p.memory.barredUntil > at { // the leases on an earlier primary may not have ended either
 		barredUntil = max(barredUntil, p.memory.barredUntil)
 	}
 	p.memory = memory{current: server, promoted: server, advertisedAt: at, led: true, barredUntil: barredUntil}

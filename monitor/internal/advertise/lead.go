@@ -29,6 +29,9 @@ func (m *memory) lead(s Input) Offer {
 		o.unverified = m.unverified
 		m.unverified = false
 		m.led = true
+		if o.Name != m.promoted {
+			m.promoted = "" // the primary has been moved by hand since
+		}
 		m.provisional = s.Unread && o.Name != m.promoted
 	}
 	return o

@@ -65,13 +65,13 @@ func caughtUp(in *Input, i int) bool { return topology.HasAll(in.Servers, i, mov
 // PassedOver says why a failover must wait: the primary has failed while an operator was promoting another server than the
 // planned successor. The failover would give up the writes of that server. The result is "" otherwise.
 func (in *Input) PassedOver(failed, successor string) string {
+	if sv := in.Scene().Undecided(); sv != nil {
+		return "an operator or another tool has opened " + sv.Name + ", which no other member follows; to make it the primary with " +
+			"all that was written there, make it writable and run lockstepctl failover " + sv.Name + " --force; if it is only a copy, " +
+			"set it read-only and run lockstepctl failover " + successor
+	}
 	for i := range in.Servers {
 		sv := &in.Servers[i]
-		if sv.Unconfirmed && sv.Writable() {
-			return "an operator or another tool has opened " + sv.Name + ", which no other member follows; to make it the primary with " +
-				"all that was written there, run lockstepctl failover " + sv.Name + " --force; if it is only a copy, " +
-				"run SET GLOBAL read_only=1 there"
-		}
 		if in.State.ByHand[failed].Change == evidence.WritesStopped && sv.Name != successor && in.State.ByHand.Opened(sv) {
 			return "an operator or another tool has begun to promote " + sv.Name + ", which takes writes; " +
 				"to complete that, remove its replication source"
