@@ -58,7 +58,9 @@ func (f *failoverPlanner) plan() (Plan, error) {
 		return f.adopt(i)
 	}
 
-	f.checkUndecided()
+	if r.To == "" && !r.Automatic { // an automatic failover waits for the operator's choice
+		k.undecided(c)
+	}
 
 	// Choose the successor, and the donor: the most advanced replica, which is usually the same server.
 	s := f.chooseSuccessor(selector{f.pl}.candidates())

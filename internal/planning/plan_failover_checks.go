@@ -174,12 +174,3 @@ func (pl planner) stillComplete(donor, primary string) condition {
 		return true, ""
 	}
 }
-
-// checkUndecided makes an operator choose between a server that was opened by hand and the others. An automatic failover
-// waits for that choice.
-func (f *failoverPlanner) checkUndecided() {
-	if s := f.c.Facts().Undecided(); s != nil && f.r.To == "" && !f.r.Automatic {
-		f.k.refuse("elsewhere_ahead", "name "+s.Name+" to keep its writes, or another server to give them up",
-			"%s has been opened by hand, and another primary would lack what was written there", s.Name)
-	}
-}

@@ -45,7 +45,9 @@ func PlanSwitchover(c Cluster, p operation.Policy, r Request) (Plan, error) {
 	if i := c.Index(r.To); i >= 0 && c.Servers[i].Unconfirmed && w.from.ReadOnly == topology.Yes {
 		return w.confirm(i)
 	}
-	w.checkUndecided()
+	if w.from.ReadOnly == topology.Yes {
+		k.undecided(c)
+	}
 	i, reason := w.chooseTarget()
 	if i < 0 {
 		return Plan{}, k.err()

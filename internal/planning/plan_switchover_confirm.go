@@ -42,10 +42,10 @@ func (w *switchoverPlanner) confirm(i int) (Plan, error) {
 	return w.finish(steps, reason)
 }
 
-// checkUndecided refuses to pass over a server that an operator may be making the primary.
-func (w *switchoverPlanner) checkUndecided() {
-	if s := w.c.Facts().Undecided(); s != nil && w.from.ReadOnly == topology.Yes {
-		w.k.doubt("elsewhere_ahead", "run lockstepctl switchover "+s.Name+", or discard that copy as lockstepctl explain says",
+// undecided refuses to pass over a server that an operator may be making the primary.
+func (k *checks) undecided(c Cluster) {
+	if s := c.Facts().Undecided(); s != nil {
+		k.doubt("elsewhere_ahead", "name "+s.Name+" to keep its writes, or follow lockstepctl explain to give them up",
 			"%s has been opened by hand, and another primary would lack what was written there", s.Name)
 	}
 }
