@@ -198,6 +198,7 @@ func TestCopyOutlastsThePrimary(t *testing.T) {
 				v := c.leader().View()
 				require.Nil(t, v.Primary)
 				require.Contains(t, v.Operations.Pending, "lockstepctl failover s3 --force", v.Reason)
+				require.Contains(t, v.Diagnoses[0].Action, "decide whether to keep the writes of s3")
 				require.False(t, c.ran(operation.Failover) || c.servers[1].keeps(trial))
 				p := decide(t, c)
 				c.rest()

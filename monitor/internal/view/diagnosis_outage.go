@@ -182,7 +182,9 @@ func (v diagnoser) awaitFailover(d *Diagnosis) {
 	}
 	if len(gates) == 0 {
 		d.Means = v.sentence("a failover is pending: " + cmp.Or(o.Pending, "the monitor is checking the replicas"))
-		if d.Action == "" {
+		if i := slices.IndexFunc(v.Servers, func(s ServerView) bool { return s.facts.Unconfirmed }); i >= 0 {
+			d.Action = "Start the primary again, or decide whether to keep the writes of " + v.Servers[i].Name + " and name the successor."
+		} else if d.Action == "" {
 			d.Action, d.passes = "Wait. If no failover starts, see docs/runbooks/no-failover.md", true
 		}
 		return

@@ -46,6 +46,8 @@ type ServerFacts struct {
 	ReachedBy string
 	// FalseWitness is true for a server that is configured as a witness and has data.
 	FalseWitness bool
+	// Unconfirmed is that field of topology.Server.
+	Unconfirmed bool
 	// Stalled is true if the SQL thread has been in one transaction for topology.LongStatement.
 	Stalled bool
 	// Filter is the replication filter for which the server is drained.

@@ -72,7 +72,7 @@ func (b *Builder) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 	facts := view.FactsOfServer(&v)
 	*facts = view.ServerFacts{
 		StartedAt: sv.StartedAt, SeenAt: sv.SeenAt, EverSeen: sv.EverSeen, Stalled: sv.Activity.Applying >= topology.LongStatement,
-		Barred: sv.Barred, ReachedBy: b.ReachedBy(sv.Name),
+		Barred: sv.Barred, ReachedBy: b.ReachedBy(sv.Name), Unconfirmed: sv.Unconfirmed,
 	}
 	b.addMaintenance(&v, sv, b.Servers[i].Settings)
 	if b.Rosters != nil {
