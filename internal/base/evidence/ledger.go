@@ -184,7 +184,9 @@ func (s *entry) loss(sv *topology.Server, link *topology.Replication) (Cause, ti
 	}
 	channel := cmp.Or(link, &sv.Replication[0])
 	started, connectedSince := min(BootOf(sv).StartedBy(), sv.DoneAt), channel.SourceServerID != 0
-	restarted := BootOf(sv).RestartedSince(BootOf(&s.last)) || s.link != nil && s.link.SourceServerID != 0 && !connectedSince
+	// A channel forgets its source's ID in a restart, but also when it gets another source.
+	sameSource := s.link != nil && s.link.Host == channel.Host && s.link.Port == channel.Port
+	restarted := BootOf(sv).RestartedSince(BootOf(&s.last)) || sameSource && s.link.SourceServerID != 0 && !connectedSince
 	switch {
 	case s.accountedFor() && (!restarted || !connectedSince):
 		return Bounded, 0
