@@ -111,6 +111,17 @@ func TestSwitchoverDoesNotPassOverACopy(t *testing.T) {
 	})
 }
 
+func TestCopyThatIsDownIsNotPassedOver(t *testing.T) {
+	t.Parallel()
+	onBothFlavors(t, "by monitors that have never seen it", func(t *testing.T, c *cluster) {
+		s, _ := rehearse(t, c, atOnce)
+		c.crash(s, false, time.Hour)
+		c.replaceMonitors()
+		c.rest()
+		c.mustRefuse(t, switchoverTo("s2"), "elsewhere_ahead", "s3 has been opened by hand")
+	})
+}
+
 func TestServerThatWasOncePromotedCanBeACopy(t *testing.T) {
 	t.Parallel()
 	onBothFlavors(t, "after a move back by hand", func(t *testing.T, c *cluster) {

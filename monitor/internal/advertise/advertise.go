@@ -42,8 +42,6 @@ type Input struct {
 	TrustEvidence bool
 	// Moving is true while an operation moves the primary, and Promoting while the outcome of its promotion is unknown.
 	Moving, Promoting bool
-	// Overtaking is true if that operation is a failover which may promote while views still name the old primary.
-	Overtaking bool
 	// Standby is true for a cluster that only replicates from elsewhere.
 	Standby bool
 
@@ -150,10 +148,13 @@ func (p *Publisher) Confirm(o Offer, s *snapshot.Snapshot) {
 	}
 }
 
-// Promoted makes a server the current primary. The operation has made sure that its predecessor confirms no write,
-// but may not have waited for the read leases on that server.
-func (p *Publisher) Promoted(server string, at time.Duration) {
-	barredUntil := p.reads.end(p.memory.current, at)
+// Promoted makes a server the current primary. The operation has made sure that its predecessor confirms no write. overtaking
+// is true if views may still name that server, so that the publication has to wait for their read leases.
+func (p *Publisher) Promoted(server string, at time.Duration, overtaking bool) {
+	var barredUntil time.Duration
+	if overtaking {
+		barredUntil = p.reads.end(p.memory.current, at)
+	}
 	if p.memory.promoted != "" && p.memory.barredUntil > at { // the leases on an earlier primary may not have ended either
 		barredUntil = max(barredUntil, p.memory.barredUntil)
 	}

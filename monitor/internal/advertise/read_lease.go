@@ -17,8 +17,6 @@ type readLeases struct {
 	// majoritySince identifies the majority of this monitor; zero for none. vacated is snapshot.Snapshot.Vacated at its start.
 	majoritySince time.Duration
 	vacated       bool
-	// overtaking is Input.Overtaking.
-	overtaking bool
 }
 
 // observe takes in a tick.
@@ -28,7 +26,6 @@ func (r *readLeases) observe(in Input) {
 		Servers: in.Servers, Rows: in.Rows, Graph: in.Graph, Evidence: in.evidence,
 	}
 	r.leases.Observe(&r.sight)
-	r.overtaking = in.Overtaking
 	if r.majoritySince != in.Election.Since {
 		r.majoritySince, r.vacated = in.Election.Since, in.Vacated
 	}
@@ -46,7 +43,7 @@ func (r *readLeases) attach(in Input, o Offer) Offer {
 // end is from when on the successor of a server may be published, if it was promoted at an instant.
 func (r *readLeases) end(former string, promotedAt time.Duration) time.Duration {
 	i := snapshot.Index(r.sight.Servers, former)
-	if i < 0 || !r.overtaking || r.sight.Mode == election.None {
+	if i < 0 || r.sight.Mode == election.None {
 		return 0
 	}
 	return r.leases.End(&r.sight, follower.Succession{

@@ -23,7 +23,7 @@ func (in *Input) WritesStoppedByHand() bool {
 func (in *Input) awaitsOperator() bool {
 	_, primary := in.Current()
 	i := in.unconfirmed()
-	return in.WritesStoppedByHand() || i >= 0 && !topology.HasAll(in.Servers, primary, i)
+	return in.WritesStoppedByHand() || i >= 0 && (!in.Servers[i].EverSeen || !topology.HasAll(in.Servers, primary, i))
 }
 
 // unconfirmed returns a server that may be the successor of the read-only primary, or a copy for a trial; -1 for none.

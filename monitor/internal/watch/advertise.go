@@ -3,10 +3,8 @@ package watch
 import (
 	"context"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/backend"
 	"github.com/lockstep-ha/lockstep/internal/base/reconcile"
-	"github.com/lockstep-ha/lockstep/internal/planning"
 	"github.com/lockstep-ha/lockstep/internal/seam"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/advertise"
@@ -23,7 +21,6 @@ func (w *Watcher) advertise(
 ) (*snapshot.Snapshot, advertise.Offer) {
 	in := advertise.Input{Snapshot: elected, Probed: probed, Moving: w.Runner.Moving(), TrustEvidence: w.Env.Policy.TrustEvidence}
 	in.Promoting = in.Moving && w.Runner.Current().Promoting()
-	in.Overtaking = in.Moving && overtakesViews(w.Runner.Current(), w.Config.Quorum)
 	if w.Store.Persistent() { // otherwise other monitors may have moved it since
 		in.Recorded, in.RecordedAt = w.Store.State().Primary, w.Store.State().PrimaryAt
 		in.Replaced, in.Successor = w.Store.State().Replaced, w.Store.State().Intent.To
@@ -52,12 +49,6 @@ func (w *Watcher) advertise(
 		w.Builder.movedAt = s.Now
 	}
 	return &s, o
-}
-
-// overtakesViews reports whether a failover may not wait for all views to expire. An operator can cut that wait short, and
-// without a majority of all servers the other side of a partition has views of its own.
-func overtakesViews(run *planning.Run, quorum election.Mode) bool {
-	return run.Plan.Kind == operation.Failover && (run.Plan.Revokes || !run.Record.Automatic || quorum != election.MajorityOfAll)
 }
 
 // movePrimaryLock releases before it takes, so that at most one server is published. If either step fails,
