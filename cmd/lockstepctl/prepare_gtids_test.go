@@ -27,7 +27,7 @@ func TestMySQLThatMissedTransactionsWithoutGTIDsIsRefused(t *testing.T) {
 	require.NoError(t, err)
 	entryOfLeft := regexp.MustCompile(`(?m)^\[\[cluster.main.server\]\]\nname = "s3"\n.*$`)
 	u.file(t, "lockstep.toml", entryOfLeft.ReplaceAllString(string(written), ""))
-	require.Eventually(t, func() bool { // the primary notices only when it sends something
+	suite.Eventually(t, func(t testing.TB) bool { // the primary notices only when it sends something
 		primary.MustExec(t, "CREATE TABLE IF NOT EXISTS app.missed (id INT PRIMARY KEY)")
 		return primary.MustQuery(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'") == "1"
 	}, time.Minute, 100*time.Millisecond)

@@ -106,7 +106,7 @@ func (a *app) existingKey(c *serverlist.Client, cfg config.Cluster) (config.Secr
 	for server, stamp := range c.Owners() {
 		if lacksItsKey := cfg.Key == "" && stamp.Key != "" && !id.Stamped(stamp); stamp.Origin != id.Origin || lacksItsKey {
 			return "", "", refusef("%s belongs to %s; if that is this cluster, copy its cluster_id and cluster_key from another monitor, "+
-				"and otherwise run lockstepctl init and prepare --replace-identity", server, stamp.Origin)
+				"and otherwise run lockstepctl init, and then lockstepctl prepare --replace-identity", server, stamp.Origin)
 		}
 	}
 	return key, keyFile, nil

@@ -158,11 +158,11 @@ func TestOutageDependsOnTheLeader(t *testing.T) {
 		silentDelay time.Duration
 		crash, hang int64
 	}{
-		"nearby":                     {planning.Leader{}, delay, 1000, 3350},
-		"distant":                    {planning.Leader{RoundTrip: 40 * time.Millisecond}, delay, 1000 + far, 3350 + far},
-		"beside the primary":         {planning.Leader{BesidePrimary: true}, delay, 1000, 8200},
+		"nearby":                     {planning.Leader{}, delay, 1000, 4100},
+		"distant":                    {planning.Leader{RoundTrip: 40 * time.Millisecond}, delay, 1000 + far, 4100 + far},
+		"beside the primary":         {planning.Leader{BesidePrimary: true}, delay, 1000, 8950},
 		"beside it, without a delay": {planning.Leader{BesidePrimary: true}, 0, 1000, 24000},
-		"settling":                   {planning.Leader{Settling: true}, delay, 10000, 3350},
+		"settling":                   {planning.Leader{Settling: true}, delay, 10000, 4100},
 		"settling, without a delay":  {planning.Leader{Settling: true}, 0, 10000, 16000},
 	} {
 		in := input(t, 3)
@@ -174,7 +174,7 @@ func TestOutageDependsOnTheLeader(t *testing.T) {
 
 func TestOutageBeforeTheNetTimeoutIsLowered(t *testing.T) {
 	t.Parallel()
-	for heartbeat, hang := range map[time.Duration]int64{time.Second: 4300, 6 * time.Second: 12000} {
+	for heartbeat, hang := range map[time.Duration]int64{time.Second: 5050, 6 * time.Second: 12750} {
 		in := input(t, 3)
 		in.Sight.Policy.SilentPrimaryDelay, in.Sight.Revocation.AcknowledgersKnown = 2*time.Second, true
 		for i := range in.Sight.Servers {
