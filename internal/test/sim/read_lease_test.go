@@ -128,6 +128,11 @@ func TestRequestsPassWhileNoSuccessorIsPossible(t *testing.T) {
 		"a replica is silent": func(s leaseScene) { s.replicas[0].freeze(s.forever) },
 		"a replica crashes":   func(s leaseScene) { s.replicas[0].crash("crash") },
 		"a short stall":       func(s leaseScene) { s.old.freeze(s.began + 1900*time.Millisecond) },
+		"a short stall beside a silent replica": func(s leaseScene) {
+			s.replicas[0].freeze(s.forever)
+			s.w.run(s.w.now + 5*time.Second)
+			s.old.freeze(s.w.now + 1900*time.Millisecond)
+		},
 		"both replicas stall": func(s leaseScene) {
 			for _, r := range s.replicas {
 				r.freeze(s.began + 1200*time.Millisecond)
