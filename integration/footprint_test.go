@@ -67,6 +67,8 @@ func staysWithinBudget(t *testing.T, c *testdb.Cluster, sizes ...int) {
 	t.Helper()
 	p := c.Primary()
 	p.MustExec(t, "CREATE USER follower IDENTIFIED BY 'pw', driver IDENTIFIED BY 'pw'", "GRANT ALL ON *.* TO follower, driver")
+	// With SUPER, a session that logs in during a measurement leaves MariaDB's general log, and is never counted again.
+	p.MustExec(t, "REVOKE SUPER ON *.* FROM follower, driver")
 	require.NoError(t, c.WaitSync(t.Context()))
 	usual := func(cfg *monitor.Config) {
 		cfg.Interval, cfg.TrustedLockUsers = time.Second, []string{testdb.MonitorUser, "follower"}
