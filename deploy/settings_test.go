@@ -1,6 +1,8 @@
 package deploy
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -17,6 +19,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/discover"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 )
 
 const role = "ansible/roles/lockstep/"
@@ -123,7 +126,7 @@ func requireProduction(t *testing.T, dir string) {
 	runIn(t, dir, "openssl", "verify", "-CAfile", client.CA, "-verify_hostname", "db1", f.HTTP.Cert)
 }
 
-// The manual renews the certificate of init --remote with OpenSSL. make test-deploy does so on running hosts.
+// make test-deploy follows the manual on running hosts.
 func TestManualRenewsTheCertificateOfInit(t *testing.T) {
 	lacks(t, "openssl")
 	dir := t.TempDir()
@@ -133,12 +136,37 @@ func TestManualRenewsTheCertificateOfInit(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(remote.Shared, "lockstep.toml"), []byte(written(t, remote.Shared, remote)), 0o600))
 	requireProduction(t, remote.Shared)
 
-	command := regexp.MustCompile(`(?m)^openssl req (?:.*\\\n)*.*`).FindString(readText(t, "../docs/operate/certificates.md"))
-	runIn(t, dir, "sh", "-ec", strings.ReplaceAll(command, "/etc/lockstep", "etc")+"; mv key.pem cert.pem etc")
+	withLockstepctl(t)
+	follow := func(page, more string) {
+		command := regexp.MustCompile(`(?m)^lockstepctl certificate .*`).FindString(readText(t, "../docs/operate/"+page))
+		runIn(t, dir, "sh", "-ec", strings.ReplaceAll(command, "/etc/lockstep", "etc")+more)
+	}
+	follow("certificates.md", " --dir etc")
 	requireProduction(t, remote.Shared)
+	requireStrictlyValid(t, dir, "etc/ca.pem", "-verify_hostname", "db3", "etc/cert.pem")
 	notes, err := remote.Write([]string{"db1"})
 	require.NoError(t, err)
 	require.Empty(t, notes)
+
+	follow("topology.md", "")
+	requireStrictlyValid(t, dir, "etc/ca.pem", "-verify_hostname", "db4", "cert.pem")
+}
+
+func withLockstepctl(t *testing.T) {
+	t.Helper()
+	t.Setenv("PATH", binaries.Current(t).Dir()+string(os.PathListSeparator)+os.Getenv("PATH"))
+}
+
+func requireStrictlyValid(t *testing.T, dir, ca string, args ...string) {
+	t.Helper()
+	runIn(t, dir, append([]string{"openssl", "verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", ca}, args...)...)
+}
+
+// makeSecrets runs the role's script for db1, on a control machine that cannot use the package.
+func makeSecrets(t *testing.T, dir, address string) string {
+	t.Helper()
+	withLockstepctl(t)
+	return runIn(t, ".", "sh", role+"files/make-secrets.sh", dir, "db1", address, os.DevNull)
 }
 
 // render fills in a template of the role for one host, with the role's defaults. It stands in for Ansible, which make test-deploy runs.
@@ -175,9 +203,9 @@ func TestRoleConfigurationLoads(t *testing.T) {
 
 	lacks(t, "openssl")
 	dir := t.TempDir()
-	makeSecrets := []string{"sh", role + "files/make-secrets.sh", dir, "db1", "db1"}
-	require.Contains(t, runIn(t, ".", makeSecrets...), "main.key")
-	require.Empty(t, runIn(t, ".", makeSecrets...), "a second run creates nothing")
+	require.Contains(t, makeSecrets(t, dir, "db1"), "main.key")
+	require.Regexp(t, `^[0-9a-f]{28}Aa1-\n$`, readText(t, filepath.Join(dir, "lockstep.password")))
+	require.Empty(t, makeSecrets(t, dir, "db1"), "a second run creates nothing")
 	runIn(t, dir, "sh", "-ec", "mv db1.pem cert.pem; mv db1.key key.pem")
 	for _, name := range []string{"lockstep.toml", "lockstepctl.toml", "tokens"} {
 		text := strings.ReplaceAll(render(t, name), "/etc/lockstep", dir)
@@ -189,19 +217,46 @@ func TestRoleConfigurationLoads(t *testing.T) {
 func TestRoleCertificateFollowsTheInventory(t *testing.T) {
 	lacks(t, "openssl")
 	dir := t.TempDir()
-	makeSecrets := func(address string) string {
-		return runIn(t, ".", "sh", role+"files/make-secrets.sh", dir, "db1", address)
-	}
 	for _, x := range [][2]string{{"-verify_ip", "192.0.2.1"}, {"-verify_ip", "2001:db8::1"}, {"-verify_hostname", "db1.example.com"}} {
-		require.Contains(t, makeSecrets(x[1]), "db1.pem")
-		runIn(t, dir, "openssl", "verify", "-CAfile", "ca.pem", x[0], x[1], "db1.pem")
-		require.Empty(t, makeSecrets(x[1]))
+		require.Contains(t, makeSecrets(t, dir, x[1]), "db1.pem")
+		requireStrictlyValid(t, dir, "ca.pem", x[0], x[1], "db1.pem")
+		require.Empty(t, makeSecrets(t, dir, x[1]))
 	}
 
 	runIn(t, dir, "sh", "-ec", `openssl req -new -key db1.key -subj /CN=db1.example.com |
 		openssl x509 -req -days 30 -CA ca.pem -CAkey ca.key -set_serial 1 -out db1.pem`)
-	require.Contains(t, makeSecrets("db1.example.com"), "db1.pem", "it expires soon")
+	require.Contains(t, makeSecrets(t, dir, "db1.example.com"), "db1.pem", "it expires soon")
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "db1.pem"), []byte("$ANSIBLE_VAULT;1.1;AES256\n"), 0o600))
-	require.Empty(t, makeSecrets("db1.example.com"), "an encrypted certificate is kept")
+	require.Empty(t, makeSecrets(t, dir, "db1.example.com"), "an encrypted certificate is kept")
+}
+
+// The role used to make a CA without keyUsage, keys in the SEC 1 format, and certificates without serverAuth.
+func TestRoleRenewsItsEarlierCertificates(t *testing.T) {
+	lacks(t, "openssl", "dpkg-deb")
+	dir := t.TempDir()
+	runIn(t, dir, "sh", "-ec", `certificate() {
+			name=$1 subject=$2
+			printf '%s\n' "$3" subjectKeyIdentifier=hash authorityKeyIdentifier=keyid >extensions
+			shift 3
+			openssl ecparam -name prime256v1 -genkey -noout -out $name.key
+			openssl req -new -key $name.key -subj "/CN=$subject" | openssl x509 -req -extfile extensions -set_serial 7 -out $name.pem "$@"
+		}
+		certificate ca 'Lockstep CA' basicConstraints=critical,CA:TRUE -days 3650 -signkey ca.key
+		certificate db1 lockstepd subjectAltName=DNS:db1 -days 825 -CA ca.pem -CAkey ca.key
+		echo '$ANSIBLE_VAULT;1.1;AES256' >db1.key
+		mkdir -p -m 755 package/DEBIAN package/usr/bin
+		printf 'Package: lockstep\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: test\n' >package/DEBIAN/control
+		cp "$0" package/usr/bin/
+		dpkg-deb -Znone --build package lockstep.deb`, binaries.Current(t).Ctl())
+	ca := readText(t, filepath.Join(dir, "ca.pem"))
+
+	script := []string{"sh", role + "files/make-secrets.sh", dir, "db1", "db1", filepath.Join(dir, "lockstep.deb")}
+	require.Contains(t, runIn(t, ".", script...), "db1.pem")
+	require.Empty(t, runIn(t, ".", script...))
+	require.Equal(t, ca, readText(t, filepath.Join(dir, "ca.pem")))
+	runIn(t, dir, "openssl", "verify", "-CAfile", "ca.pem", "-verify_hostname", "db1", "db1.pem")
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "db1.pem"), filepath.Join(dir, "db1.key"))
+	require.NoError(t, err)
+	require.Equal(t, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, pair.Leaf.ExtKeyUsage)
 }

@@ -11,6 +11,7 @@ package main
 //   - status, wait, failover, switchover and all other commands that ask a daemon use apiclient. An operation is planned and run in
 //     the daemon, by internal/planning.
 //   - init uses onboard/discover, onboard/draft and maxscale.
+//   - certificate uses onboard/discover.
 //   - prepare uses onboard/prepare.
 //   - check uses check.
 //   - server add, server remove and secure use onboard/serverlist. The first two leave a request on the primary, which

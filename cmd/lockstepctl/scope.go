@@ -18,6 +18,8 @@ const (
 	onFile
 	// onNewCluster is the scope of init, which has no file yet.
 	onNewCluster
+	// onCertificate is the scope of certificate, which needs only its own files.
+	onCertificate
 	onNothing
 )
 
@@ -40,6 +42,8 @@ func (a *app) scopeOf(cmd *cobra.Command) scope {
 		return onFile
 	case "init":
 		return onNewCluster
+	case "certificate":
+		return onCertificate
 	case "completion", "help", "man", "mariadb-dump", "version":
 		return onNothing
 	case "grants":
@@ -65,6 +69,8 @@ func (a *app) idleFlags(cmd *cobra.Command) (idle []string) {
 		idle = daemonFlags
 	case onNothing:
 		idle = slices.Concat(daemonFlags, []string{"cluster", "config", "direct"})
+	case onCertificate:
+		idle = []string{"server", "token-file", "cert", "key", "cluster", "config", "direct", "timeout", "watch"}
 	case onDaemon:
 	}
 	switch family(cmd) {

@@ -17,7 +17,7 @@ type helpGroup struct {
 }
 
 var helpGroups = []helpGroup{
-	{"Set up", []string{"init", "prepare", "check"}, []string{"grants", "secure"}},
+	{"Set up", []string{"init", "prepare", "check"}, []string{"certificate", "grants", "secure"}},
 	{"See the state", []string{"status", "explain", "list", "history", "wait"}, []string{"primary", "show", "timing", "topology"}},
 	{"Control failover", []string{"switchover", "failover", "pause", "resume", "ack"}, []string{"cancel", "release-locks"}},
 	{"Maintain servers", []string{"maintenance", "drain", "rolling", "server"}, []string{"promotion", "relocate"}},
@@ -30,7 +30,7 @@ func addCommands(root *cobra.Command, a *app) {
 	list.AddCommand(listServersCommand(a), listClustersCommand(a), listMonitorsCommand(a), listPortsCommand(a))
 	show := commandGroup("show", "Show monitors or servers in detail", "")
 	show.AddCommand(showMonitorCommand(a), showMonitorsCommand(a), showServerCommand(a), showServersCommand(a))
-	root.AddCommand(initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand(a), secureCommand(a))
+	root.AddCommand(initCommand(a), prepareCommand(a), checkCommand(a), grantsCommand(a), secureCommand(a), certificateCommand(a))
 	root.AddCommand(statusCommand(a), explainCommand(a), list, show, topologyCommand(a), historyCommand(a), timingCommand(a))
 	root.AddCommand(primaryCommand(a), waitCommand(a), versionCommand(), manpages.Command("1"), dumpScriptCommand(a))
 	root.AddCommand(serverCommand(a), rollingCommand(a), recoverCommand(a), maintenanceCommand(a), drainCommand(a), promotionCommand(a))

@@ -28,7 +28,13 @@ func AddKeys(path, cluster string, lines []string, env func(string) (string, boo
 	if _, err := Parse(path, text, env); err != nil {
 		return err
 	}
-	if path, err = filepath.EvalSymlinks(path); err != nil {
+	return ReplaceFile(path, text)
+}
+
+// ReplaceFile gives a file a new content at once or not at all, and keeps its owner, its mode and the symbolic links to it.
+func ReplaceFile(path string, text []byte) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
 		return err
 	}
 	info, err := os.Stat(path)

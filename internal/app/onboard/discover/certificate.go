@@ -1,152 +1,228 @@
 package discover
 
 import (
+	"cmp"
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
+	"errors"
 	"fmt"
-	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/textfile"
+	"github.com/lockstep-ha/lockstep/internal/app/config"
+	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 )
 
-const (
-	caDays = 3650
-	// certDays is the longest life that Apple's systems accept from a private CA.
-	certDays = 825
-	// clockSkew lets a host whose clock is behind accept a new certificate.
-	clockSkew = 24 * time.Hour
-)
+// RenewalDays is how long before its expiry a certificate is due.
+const RenewalDays = 90
 
-// issueCertificate writes the monitors' certificate, and first the CA if there is none.
-func (r Remote) issueCertificate(hosts []string) error {
-	ca, err := r.authority()
-	if err != nil {
-		return err
-	}
-	key, err := keepOrCreateKey(r.shared(certKeyFile))
-	if err != nil {
-		return err
-	}
-	cert := certificateTemplate("lockstepd", certDays)
-	cert.KeyUsage, cert.ExtKeyUsage = x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	for _, host := range hosts {
-		if ip, err := netip.ParseAddr(host); err == nil {
-			cert.IPAddresses = append(cert.IPAddresses, ip.AsSlice())
-		} else {
-			cert.DNSNames = append(cert.DNSNames, host)
-		}
-	}
-	return createCertificate(r.shared(certFile), cert, ca.Leaf, key.Public(), ca.PrivateKey)
+// CertificateRequest asks for the certificate with which monitors serve HTTPS.
+type CertificateRequest struct {
+	// Dir has cert.pem and key.pem, or gets them.
+	Dir string
+	// CA and CAKey are the files of the issuer. CA defaults to ca.pem in Dir.
+	CA, CAKey string
+	// Hosts are names and IP addresses. A renewal adds them to those of the old certificate.
+	Hosts []string
+	// NewCA creates the CA first.
+	NewCA bool
+	// IfDue keeps a certificate that needs no renewal, or that another CA has issued.
+	IfDue bool
+	// DryRun writes no file.
+	DryRun bool
 }
 
-// authority returns the CA with its key.
-func (r Remote) authority() (tls.Certificate, error) {
-	path, keyPath := r.shared(caFile), r.private(caKeyFile)
-	if !exists(path) {
-		key, err := keepOrCreateKey(keyPath)
+// Certificate is the result of a request.
+type Certificate struct {
+	File    string    `json:"file"`
+	Hosts   []string  `json:"hosts"`
+	Expires time.Time `json:"expires"`
+	// Written lists the files that were created or replaced, or that a dry run would write.
+	Written []string `json:"written"`
+	Warning string   `json:"warning,omitempty"`
+}
+
+func (r CertificateRequest) certPath() string { return filepath.Join(r.Dir, certFile) }
+func (r CertificateRequest) keyPath() string  { return filepath.Join(r.Dir, certKeyFile) }
+
+// Issue writes a certificate. It keeps an existing key, so that a renewal replaces a single file and cannot be left half done.
+func (r CertificateRequest) Issue() (Certificate, error) {
+	r.CA = cmp.Or(r.CA, filepath.Join(r.Dir, caFile))
+	old, err := r.previous()
+	if err != nil {
+		return Certificate{}, err
+	}
+	hosts, err := r.names(old)
+	if err != nil {
+		return Certificate{}, err
+	}
+	if r.NewCA {
+		return r.issueWithNewCA(hosts, old)
+	}
+	cas, err := readCertificates(r.CA)
+	if err != nil {
+		return Certificate{}, fmt.Errorf("cannot read the CA: %w; name the %s of lockstepctl init --remote with --ca", err, caFile)
+	}
+	if old != nil {
+		i := slices.IndexFunc(cas, func(ca *x509.Certificate) bool { return !old.Equal(ca) && old.CheckSignatureFrom(ca) == nil })
+		switch {
+		case r.IfDue && (i < 0 || !due(old, cas[i], hosts)):
+			return r.describe(old), nil
+		case i < 0:
+			return Certificate{}, fmt.Errorf("%s was not issued by a CA in %s; have its own CA renew it, or move it away", r.certPath(), r.CA)
+		}
+	}
+	return r.issueFrom(cas, hosts)
+}
+
+// previous returns the certificate that a renewal replaces, or nil.
+func (r CertificateRequest) previous() (old *x509.Certificate, err error) {
+	if !exists(r.certPath()) {
+		return old, nil
+	}
+	chain, err := readCertificates(r.certPath())
+	if err != nil {
+		return nil, fmt.Errorf("%w; make it readable, or move it away and name the hosts", err)
+	}
+	return chain[0], nil
+}
+
+// names never drops a name, because a monitor may be reached by it.
+func (r CertificateRequest) names(old *x509.Certificate) ([]string, error) {
+	var hosts []string
+	if old != nil {
+		hosts = namesIn(old)
+	}
+	for _, given := range r.Hosts {
+		host, err := syntax.Host(strings.TrimSuffix(given, "."))
 		if err != nil {
-			return tls.Certificate{}, err
+			return nil, fmt.Errorf("%q is neither a host name nor an IP address; give each host without a port or brackets", given)
 		}
-		ca := certificateTemplate("Lockstep CA", caDays)
-		ca.IsCA, ca.KeyUsage = true, x509.KeyUsageCertSign
-		if err := createCertificate(path, ca, ca, key.Public(), key); err != nil {
-			return tls.Certificate{}, err
-		}
-	}
-	ca, err := textfile.KeyPair(path, keyPath)
-	if err != nil {
-		return ca, fmt.Errorf("cannot sign a certificate: %w; restore the key of %s as %s, or supply %s and %s yourself",
-			err, path, keyPath, certFile, certKeyFile)
-	}
-	return ca, nil
-}
-
-// checkCertificate verifies the certificate as lockstepctl will. An operator may give each host its own, so a missing name is a note.
-func (r Remote) checkCertificate(hosts []string) (notes []string, err error) {
-	cert, err := r.verifiedCertificate()
-	if err != nil {
-		return nil, fmt.Errorf("%s cannot be used: %w; correct %s, %s and %s, or remove %[3]s to get a new certificate",
-			r.shared(certFile), err, certFile, certKeyFile, caFile)
-	}
-	var missing []string
-	for _, host := range hosts {
-		if cert.VerifyHostname(host) != nil {
-			missing = append(missing, host)
+		host, _, _ = strings.Cut(host, "%") // a certificate has no IPv6 zones
+		if !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
 		}
 	}
-	if len(missing) > 0 {
-		notes = append(notes, fmt.Sprintf("%s was kept, and is not valid for %s. To sign another, see "+
-			"docs/operate/certificates.md#the-certificate-of-init.", certFile, strings.Join(missing, ", ")))
+	if len(hosts) == 0 {
+		return nil, fmt.Errorf("there is no %s with host names to renew; name the hosts, or give another --dir", r.certPath())
 	}
-	return notes, nil
+	return hosts, nil
 }
 
-func (r Remote) verifiedCertificate() (*x509.Certificate, error) {
-	pair, err := textfile.KeyPair(r.shared(certFile), r.shared(certKeyFile))
-	if err != nil {
-		return nil, err
+func namesIn(cert *x509.Certificate) []string {
+	hosts := []string{}
+	for _, name := range cert.DNSNames {
+		hosts = append(hosts, strings.ToLower(name))
 	}
-	var o x509.VerifyOptions
-	if o.Roots, err = textfile.CertPool(r.shared(caFile)); err != nil {
-		return nil, err
+	for _, ip := range cert.IPAddresses {
+		hosts = append(hosts, ip.String())
 	}
-	if o.Intermediates, err = textfile.CertPool(r.shared(certFile)); err != nil {
-		return nil, err
-	}
-	_, err = pair.Leaf.Verify(o)
-	return pair.Leaf, err
+	return hosts
 }
 
-func certificateTemplate(name string, days int) *x509.Certificate {
-	start := time.Now().UTC().Add(-clockSkew)
-	return &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, BasicConstraintsValid: true,
-		NotBefore: start, NotAfter: start.AddDate(0, 0, days).Add(-time.Second), // both ends count
+// due waits for the expiry of a certificate that ends with its CA, because a renewal would not last longer.
+func due(cert, issuer *x509.Certificate, hosts []string) bool {
+	renewAt := cert.NotAfter
+	if renewAt.Before(issuer.NotAfter) {
+		renewAt = renewAt.AddDate(0, 0, -RenewalDays)
 	}
+	lacksName := slices.ContainsFunc(hosts, func(host string) bool { return !slices.Contains(namesIn(cert), host) })
+	return time.Now().After(renewAt) || lacksName || !slices.Contains(cert.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 }
 
-func createCertificate(path string, cert, issuer *x509.Certificate, key crypto.PublicKey, issuerKey crypto.PrivateKey) error {
-	der, err := x509.CreateCertificate(rand.Reader, cert, issuer, key, issuerKey)
-	if err != nil {
-		return fmt.Errorf("cannot create %s: %w", path, err)
+func (r CertificateRequest) issueWithNewCA(hosts []string, old *x509.Certificate) (Certificate, error) {
+	if exists(r.CA) || old != nil {
+		return Certificate{}, fmt.Errorf("a new CA replaces neither %s nor %s; give an empty directory with --dir", r.CA, r.certPath())
 	}
-	return create(path, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	written := []string{r.CA}
+	if !exists(r.CAKey) {
+		written = []string{r.CAKey, r.CA}
+	}
+	if r.DryRun {
+		return Certificate{File: r.certPath(), Hosts: hosts, Expires: certificateTemplate("", certDays).NotAfter,
+			Written: append(written, r.filesToWrite()...)}, nil
+	}
+	if err := createAuthority(r.CA, r.CAKey); err != nil {
+		return Certificate{}, err
+	}
+	r.NewCA = false
+	out, err := r.Issue()
+	out.Written = append(written, out.Written...)
+	return out, err
 }
 
-// keepOrCreateKey returns the private key in a file, and generates it unless the file exists.
-func keepOrCreateKey(path string) (crypto.Signer, error) {
-	if exists(path) {
-		return readKey(path)
+func (r CertificateRequest) issueFrom(cas []*x509.Certificate, hosts []string) (Certificate, error) {
+	if keys, _ := readBlocks(r.certPath(), "PRIVATE KEY"); len(keys) > 0 {
+		return Certificate{}, fmt.Errorf("%s also holds a private key, which a renewal would lose; move the key to %s", r.certPath(), r.keyPath())
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	ca, err := findAuthority(cas, r.CA, r.CAKey)
 	if err != nil {
-		return nil, err
+		return Certificate{}, err
 	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
+	key, err := keyOrNew(r.keyPath())
 	if err != nil {
-		return nil, err
+		return Certificate{}, err
 	}
-	return key, create(path, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))
+	cert, err := ca.sign(hosts, key.Public())
+	if err != nil {
+		return Certificate{}, fmt.Errorf("the CA in %s cannot issue this certificate: %w; check the names and the clock, or %s",
+			r.CA, err, newCARemedy)
+	}
+	out := r.describe(cert)
+	out.Written = r.filesToWrite()
+	if cert.NotAfter.Equal(ca.cert.NotAfter) {
+		out.Warning = fmt.Sprintf("the CA in %s expires on %s, and the certificate with it; %s",
+			r.CA, cert.NotAfter.Format(time.DateOnly), newCARemedy)
+	}
+	if r.DryRun {
+		return out, nil
+	}
+	return out, r.write(cert, key)
 }
 
-func readKey(path string) (crypto.Signer, error) {
-	text, err := textfile.PEM(path)
-	if err != nil {
-		return nil, err
+func (r CertificateRequest) describe(cert *x509.Certificate) Certificate {
+	return Certificate{File: r.certPath(), Hosts: namesIn(cert), Expires: cert.NotAfter, Written: []string{}}
+}
+
+func (r CertificateRequest) filesToWrite() []string {
+	if exists(r.keyPath()) {
+		return []string{r.certPath()}
 	}
-	if block, _ := pem.Decode(text); block != nil {
-		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
-		if signer, ok := key.(crypto.Signer); ok {
-			return signer, nil
+	return []string{r.keyPath(), r.certPath()}
+}
+
+// write leaves the files as they were if it fails.
+func (r CertificateRequest) write(cert *x509.Certificate, key crypto.Signer) (err error) {
+	if !exists(r.keyPath()) {
+		if err := createKey(r.keyPath(), key); err != nil {
+			return err
+		}
+		r.share(r.keyPath())
+		defer func() {
+			if err != nil {
+				err = errors.Join(err, os.Remove(r.keyPath()))
+			}
+		}()
+	}
+	text := encodeCertificate(cert.Raw)
+	if !exists(r.certPath()) {
+		defer r.share(r.certPath())
+		return create(r.certPath(), string(text))
+	}
+	if err := config.ReplaceFile(r.certPath(), text); err != nil {
+		return fmt.Errorf("cannot replace %s: %w; run the command as root, or as the owner of the file and its directory", r.certPath(), err)
+	}
+	return nil
+}
+
+// share lets the daemon read a new file if it can read the files beside it. Otherwise the file stays private.
+func (r CertificateRequest) share(path string) {
+	for _, like := range []string{r.keyPath(), r.certPath(), filepath.Join(r.Dir, caFile)} {
+		if like != path && config.ShareSecret(path, like) == nil {
+			return
 		}
 	}
-	return nil, fmt.Errorf("%s is not an unencrypted PKCS #8 key; move it away to get a new key", path)
 }

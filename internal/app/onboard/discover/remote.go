@@ -2,6 +2,7 @@ package discover
 
 import (
 	"crypto/sha256"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +15,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/draft"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/textfile"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -31,7 +34,7 @@ const (
 
 // The files that no host gets.
 const (
-	caKeyFile     = "ca.key"
+	CAKeyFile     = "ca.key"
 	readTokenFile = "read.token"
 )
 
@@ -51,7 +54,7 @@ func (r Remote) Check() error {
 	if below, err := filepath.Rel(resolved(r.Shared), resolved(r.Private)); err == nil && filepath.IsLocal(below) {
 		return fmt.Errorf("%s would be copied to the hosts with %s; name a directory outside it for the CA's key", r.Private, r.Shared)
 	}
-	for _, name := range []string{caKeyFile, readTokenFile} {
+	for _, name := range []string{CAKeyFile, readTokenFile} {
 		if _, err := os.Lstat(r.shared(name)); err == nil {
 			return fmt.Errorf("%s would be copied to the hosts; move it to %s", r.shared(name), r.Private)
 		}
@@ -76,19 +79,63 @@ func (r Remote) Write(hosts []string) (notes []string, err error) {
 		return nil, err
 	}
 	if !exists(r.shared(certFile)) {
-		if err := r.issueCertificate(hosts); err != nil {
+		request := CertificateRequest{Dir: r.Shared, CAKey: r.private(CAKeyFile), Hosts: hosts, NewCA: !exists(r.shared(caFile))}
+		issued, err := request.Issue()
+		if err != nil {
 			return nil, err
 		}
+		if issued.Warning != "" {
+			notes = append(notes, "Warning: "+issued.Warning)
+		}
 	}
-	if notes, err = r.checkCertificate(hosts); err != nil {
+	more, err := r.checkCertificate(hosts)
+	if err != nil {
 		return nil, err
 	}
+	notes = append(notes, more...)
 	if i := slices.IndexFunc(hosts, topology.Loopback); i >= 0 {
 		notes = append(notes, fmt.Sprintf("Other hosts cannot reach a monitor at %s. Give --from the names by which they know the servers.",
 			hosts[i]))
 	}
-	more, err := r.writeClientFile(hosts)
+	more, err = r.writeClientFile(hosts)
 	return append(notes, more...), err
+}
+
+// checkCertificate verifies the certificate as lockstepctl will. An operator may give each host its own, so a missing name is a note.
+func (r Remote) checkCertificate(hosts []string) (notes []string, err error) {
+	cert, err := r.verifiedCertificate()
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be used: %w; correct %s, %s and %s, or remove %[3]s to get a new certificate",
+			r.shared(certFile), err, certFile, certKeyFile, caFile)
+	}
+	var missing []string
+	for _, host := range hosts {
+		if cert.VerifyHostname(host) != nil {
+			missing = append(missing, host)
+		}
+	}
+	if len(missing) > 0 {
+		notes = append(notes, fmt.Sprintf("%s was kept, and is not valid for %s. To add the names, run: "+
+			"lockstepctl certificate %s --dir %s --ca-key %s", certFile, strings.Join(missing, ", "),
+			strings.Join(missing, " "), human.ShellWord(r.Shared), human.ShellWord(r.private(CAKeyFile))))
+	}
+	return notes, nil
+}
+
+func (r Remote) verifiedCertificate() (*x509.Certificate, error) {
+	pair, err := textfile.KeyPair(r.shared(certFile), r.shared(certKeyFile))
+	if err != nil {
+		return nil, err
+	}
+	var o x509.VerifyOptions
+	if o.Roots, err = textfile.CertPool(r.shared(caFile)); err != nil {
+		return nil, err
+	}
+	if o.Intermediates, err = textfile.CertPool(r.shared(certFile)); err != nil {
+		return nil, err
+	}
+	_, err = pair.Leaf.Verify(o)
+	return pair.Leaf, err
 }
 
 // writeTokens lists only digests, so that the hosts do not get the read token.

@@ -1,46 +1,39 @@
 #!/bin/sh
-# make-secrets.sh DIR HOST ADDRESS creates the cluster's secrets and the host's certificate in DIR, unless they
+# make-secrets.sh DIR HOST ADDRESS PACKAGE creates the cluster's secrets and the host's certificate in DIR, unless they
 # exist, and renews that certificate. It prints the names of the new files.
 set -eu
 umask 077
-mkdir -p "$1"
-cd "$1"
-host=$2 address=$3
+dir=$1 host=$2 address=$3 package=$4
+mkdir -p "$dir"
 new=$(mktemp -d)
 trap 'rm -rf "$new"' EXIT
 
-kind=IP check=-checkip
-case $address in
-*:*) ;;
-*[!0-9.]*) kind=DNS check=-checkhost ;;
-esac
-
 # random FILE BYTES [SUFFIX]
 random() {
-	[ ! -e "$1" ] || return 0
-	text=$(openssl rand -hex "$2")
-	echo "$text${3:-}" >"$1"
+	[ ! -e "$dir/$1" ] || return 0
+	text=$(od -An -v -N "$2" -tx1 /dev/urandom)
+	text=$(echo "$text" | tr -d ' \t\n')
+	echo "$text${3:-}" >"$dir/$1"
 	echo "$1"
 }
 
-# certificate NAME SUBJECT EXTENSIONS OPTION... uses no option that needs OpenSSL 3.
+# certificate OPTION... works in an empty directory, because the host's old key may be encrypted.
 certificate() {
-	name=$1 subject=$2
-	printf '%s\n' "$3" subjectKeyIdentifier=hash authorityKeyIdentifier=keyid >"$new/extensions"
-	shift 3
-	openssl ecparam -name prime256v1 -genkey -noout -out "$new/key"
-	openssl req -new -sha256 -key "$new/key" -subj "/CN=$subject" -out "$new/request"
-	openssl x509 -req -sha256 -in "$new/request" -extfile "$new/extensions" -set_serial "0x$(openssl rand -hex 16)" -out "$new/pem" "$@"
-	mv "$new/key" "$name.key"
-	mv "$new/pem" "$name.pem"
-	echo "$name.pem"
+	ctl=$new/package/usr/bin/lockstepctl
+	{ dpkg-deb -x "$package" "$new/package" && "$ctl" help certificate; } >/dev/null 2>&1 || ctl=lockstepctl
+	if ! "$ctl" help certificate >/dev/null 2>&1; then
+		echo "cannot run lockstepctl certificate from $package on this machine: put a current lockstepctl into the PATH" >&2
+		exit 1
+	fi
+	"$ctl" certificate --dir "$new" --ca "$dir/ca.pem" --ca-key "$dir/ca.key" "$@" -- "$address" >/dev/null
+	[ -e "$new/key.pem" ] || return 0
+	# The certificate comes last, so that a run after an interruption finds it still due.
+	mv "$new/key.pem" "$dir/$host.key"
+	mv "$new/cert.pem" "$dir/$host.pem"
+	echo "$host.pem"
 }
 
-# outdated FILE is true for a certificate of this script that expires within 90 days, or is for another address.
-outdated() {
-	[ -e ca.key ] && openssl x509 -in "$1" -noout -issuer 2>/dev/null | grep -q 'Lockstep CA$' || return 1
-	! openssl x509 -in "$1" -noout -checkend 7776000 >/dev/null || openssl x509 -in "$1" -noout "$check" "$address" 2>&1 | grep -q 'NOT match'
-}
+encrypted() { grep -qs '^.ANSIBLE_VAULT;' "$@"; }
 
 # A MySQL replica accepts 32 characters, and validation plugins want four classes of them.
 random lockstep.password 14 Aa1-
@@ -49,8 +42,18 @@ random cluster_id 8
 random main.key 32
 random operate.token 32
 random read.token 32
-[ -e ca.pem ] || certificate ca 'Lockstep CA' basicConstraints=critical,CA:TRUE -days 3650 -signkey "$new/key"
-if [ ! -e "$host.pem" ] || outdated "$host.pem"; then
-	[ -e ca.key ] || { echo "$PWD has no ca.key to sign with: put $host.pem and $host.key there" >&2; exit 1; }
-	certificate "$host" lockstepd "subjectAltName=$kind:$address" -days 825 -CA ca.pem -CAkey ca.key
+
+if [ -e "$dir/$host.pem" ]; then
+	if [ -e "$dir/ca.key" ] && ! encrypted "$dir/ca.pem" "$dir/$host.pem"; then
+		cp "$dir/$host.pem" "$new/cert.pem"
+		chmod 600 "$new/cert.pem"
+		certificate --if-due
+	fi
+elif [ ! -e "$dir/ca.pem" ]; then
+	certificate --new-ca
+elif [ -e "$dir/ca.key" ]; then
+	certificate
+else
+	echo "$dir has no ca.key to sign with: put $host.pem and $host.key there" >&2
+	exit 1
 fi

@@ -27,6 +27,7 @@
       - "{{ lockstep_secrets_dir }}"
       - "{{ item }}"
       - "{{ hostvars[item].lockstep_address | default(item) }}"
+      - "{{ lookup('ansible.builtin.first_found', lockstep_package) }}"
   loop: "{{ lockstep_hosts }}"
   delegate_to: localhost
   become: false
