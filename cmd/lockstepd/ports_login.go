@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/wiring"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
@@ -76,8 +77,8 @@ func openAsMonitor(c config.Cluster, address string, limit *allowance.Limit) (*s
 	}
 	s, dsn := cfg.Servers[0], mysql.NewConfig()
 	dsn.Net, dsn.Addr, dsn.User, dsn.Passwd = "tcp", address, s.User, s.Password
-	dsn.TLS, dsn.AllowFallbackToPlaintext, dsn.Logger = s.TLS, s.TLSOptional, &mysql.NopLogger{}
-	dsn.MultiStatements = true
+	dsn.TLS, dsn.AllowFallbackToPlaintext = dialer.TLSOrDefault(s.TLS, s.TLSOptional, s.TLSDisabled)
+	dsn.MultiStatements, dsn.Logger = true, &mysql.NopLogger{}
 	dsn.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := limit.Dial(ctx, network, address)
 		if err != nil {
@@ -85,7 +86,7 @@ func openAsMonitor(c config.Cluster, address string, limit *allowance.Limit) (*s
 		}
 		return conn, nil
 	}
-	connector, err := mysql.NewConnector(dsn)
+	connector, err := dialer.FallbackConnector(dsn, mysql.NewConnector)
 	if err != nil {
 		return nil, err
 	}

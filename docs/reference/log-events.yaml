@@ -17,6 +17,8 @@
       meaning: The server list changed, or a request for that was answered
     - names: [stood_still]
       meaning: The monitor was frozen for longer than a lease
+    - names: [tls_fallback]
+      meaning: The TLS handshake with a server failed, so the monitor [connects without TLS](../setup/security.md#tls-to-the-servers)
     - names: [quorum_warning]
       meaning: >-
         `majority_of_running` is unsafe in a partition

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/lockstep-ha/lockstep/internal/dialect/mariadb"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/proxyproto"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -22,7 +23,10 @@ var ErrProxyHeaderRefused = errors.New("the PROXY header is not accepted")
 func (f *Fleet) LogInThroughProxy(ctx context.Context, server string) error {
 	p := f.prober(server)
 	proxied := p.srv
-	proxied.proxied = true
+	proxied.proxied, proxied.TLSFallback = true, false // a refused header must not turn TLS off
+	if p.srv.TLSFallback && dialer.Fallbacks()[p.srv.Address] != "" {
+		proxied.TLS = nil
+	}
 	err := p.testLogin(ctx, proxied)
 	if err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
 		mariadb.Classify(Code(err)) == topology.TooManyConnections {

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/dialect/mariadb"
 	mysqldialect "github.com/lockstep-ha/lockstep/internal/dialect/mysql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -112,6 +113,18 @@ func openSession(ctx context.Context, srv Server, w time.Duration, first string)
 }
 
 func logInWith(ctx context.Context, srv Server, password string) (*session, error) {
+	if !srv.TLSFallback {
+		return logInOnce(ctx, srv, password)
+	}
+	return dialer.WithFallback(srv.Address, func(encrypt bool) (*session, error) {
+		if !encrypt {
+			srv.TLS = nil
+		}
+		return logInOnce(ctx, srv, password)
+	})
+}
+
+func logInOnce(ctx context.Context, srv Server, password string) (*session, error) {
 	s := &session{account: srv.User}
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Passwd = srv.User, password

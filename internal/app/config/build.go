@@ -178,7 +178,7 @@ func (r *reader) tlsUse(v *values, c Cluster) {
 	}{
 		{"tls_ca", c.TLS.CA, has(TLSVerifyCA, TLSVerifyIdentity), `certificates are verified only with tls = "verify-ca" or "verify-identity"`},
 		{"tls_server_name", c.TLS.ServerName, has(TLSVerifyIdentity), `names are verified only with tls = "verify-identity"`},
-		{"tls_cert", c.TLS.Cert, has(tlsModes[1:]...), `tls is "disabled"`},
+		{"tls_cert", c.TLS.Cert, has(tlsModes[1:]...), `the certificate is presented only if tls is set, and is not "disabled"`},
 	} {
 		if k.given != "" && !k.used && !v.anyBad("tls", k.name) {
 			r.warn(v.path(k.name), v.printed(k.name), "this has no effect", k.remedy)

@@ -153,7 +153,8 @@ func (s *Server) makeWitness() { s.Witness, s.Maintenance, s.Promotion = true, t
 
 // TLS says how connections to a server are protected.
 type TLS struct {
-	// Mode is one of the TLS constants.
+	// Mode is one of the TLS constants, or empty without the key. That is TLSPreferred without the other fields: a
+	// server that rejects a client certificate only closes the connection, which allows no fallback.
 	Mode string
 	// CA, Cert and Key are paths of PEM files, or empty. Without CA the system's
 	// roots are meant.

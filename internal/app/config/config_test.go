@@ -25,7 +25,7 @@ func TestDefaults(t *testing.T) {
 		Interval: 2 * time.Second, Timeout: 3 * time.Second, WaitTimeoutFloor: 5 * time.Second,
 		Quorum: QuorumMajorityOfAll, ServerLock: "maxscale_mariadbmonitor", PrimaryLock: "maxscale_mariadbmonitor_master",
 		TrustedLockUsers: []string{}, LagLimit: 10 * time.Second,
-		MonitorName: "m", TLS: TLS{Mode: TLSDisabled}, Operations: Operations{RelayLog: "wait", FailoverTimeout: 90 * time.Second,
+		MonitorName: "m", Operations: Operations{RelayLog: "wait", FailoverTimeout: 90 * time.Second,
 			SwitchoverTimeout: 10 * time.Second, FailoverBlock: time.Hour, MaxLoss: time.Minute, HealInterval: time.Hour, RebuildTimeout: 12 * time.Hour, StateSchema: "lockstep"},
 	}
 	for _, n := range []string{"1", "2", "3"} {

@@ -160,11 +160,11 @@ var monitorKeys = withRanges([]key{
 	{name: "monitor_name", check: checkLabel, defDoc: "the host name",
 		doc: "Name of this monitor, shown to operators and other monitors."},
 
-	{name: "tls", kind: kindEnum, def: TLSDisabled, choices: tlsModes,
-		doc: "TLS mode of the monitor's connections. verify-ca checks the issuer of the server's certificate; verify-identity " +
-			"also checks the host name."},
+	{name: "tls", kind: kindEnum, choices: tlsModes, defDoc: "`\"preferred\"`",
+		doc: "TLS mode of the monitor's connections. preferred connects without TLS if the server has none or the handshake fails. " +
+			"verify-ca checks the issuer of the server's certificate; verify-identity also checks the host name."},
 	{name: "tls_ca", doc: "PEM file with the trusted CAs; by default the system's. Reloaded for each connection."},
-	{name: "tls_cert", doc: "PEM file with the monitor's own certificate; needs tls_key. Reloaded for each connection."},
+	{name: "tls_cert", doc: "PEM file with the monitor's own certificate; needs tls and tls_key. Reloaded for each connection."},
 	{name: "tls_key", doc: "PEM file with the key of tls_cert."},
 	{name: "tls_server_name", check: checkHost, defDoc: "the host of the address",
 		doc: "Host name that verify-identity expects in the servers' certificates."},

@@ -80,12 +80,11 @@ func (c *converter) server(s *section, cluster string, replicationOptions []draf
 		add("user", user)
 		t.Keys = append(t.Keys, c.password(s, "monitorpw", cluster+"-"+objectName(s.name)))
 	}
-	if mode := c.tlsMode(s); mode != config.TLSDisabled {
-		add("tls", mode)
-		if mode != config.TLSPreferred && c.encryption(s) == config.TLSPreferred {
-			c.note("[%s] must now offer TLS: its certificate is to be verified, and tls = %q allows no unencrypted connection.",
-				s.name, mode)
-		}
+	mode := c.tlsMode(s)
+	add("tls", mode)
+	if mode != config.TLSPreferred && c.encryption(s) == config.TLSPreferred {
+		c.note("[%s] must now offer TLS: its certificate is to be verified, and tls = %q allows no unencrypted connection.",
+			s.name, mode)
 	}
 	if s.has(customOptionsKey) {
 		replicationOptions = c.customOptions(s)

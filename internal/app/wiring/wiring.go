@@ -51,8 +51,10 @@ func Config(c config.Cluster, version string) (monitor.Config, error) {
 			Name: s.Name, Address: s.Address, PrivateAddress: s.PrivateAddress, NoVote: s.Votes == 0,
 			Promotion: topology.Promotion(s.Promotion), Maintenance: s.Maintenance, Drain: s.Drain, Site: s.Site, Witness: s.Witness,
 			User: s.User, Password: s.Password.Reveal(), TLS: t, TLSOptional: s.TLS.Mode == config.TLSPreferred,
+			TLSDisabled: s.TLS.Mode == config.TLSDisabled,
 		})
 	}
+	cfg.TLSDisabled = c.TLS.Mode == config.TLSDisabled
 	cfg.AddedServers = monitor.AddedServers{TLSOptional: c.TLS.Mode == config.TLSPreferred, ReplicationTLS: c.ReplicationTLS}
 	if cfg.AddedServers.TLS, err = TLS(c.TLS); err != nil && len(problems) == 0 {
 		problems = append(problems, fmt.Errorf("cluster %s: %w", c.Name, err))
@@ -74,10 +76,11 @@ func replicationTLS(servers []config.Server) map[string]topology.ReplicationTLS 
 	return options
 }
 
-// TLS makes the TLS settings of a mode; nil for connections in the clear.
+// TLS makes the TLS settings of a mode. They are nil if TLS is disabled, and also without a mode, which leaves the choice
+// to the monitor or to the program that has loaded the file.
 func TLS(t config.TLS) (*tls.Config, error) {
 	if t.Mode == config.TLSDisabled || t.Mode == "" {
-		return nil, nil //nolint:nilnil // nil is what the driver takes for "in the clear"
+		return nil, nil //nolint:nilnil // nil is valid in monitor.Config
 	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
 	if t.CA != "" {

@@ -51,10 +51,13 @@ type Config struct {
 	Flavor topology.Flavor
 	// User and Password are the account on servers that give none of their own.
 	User, Password string
-	// TLS for all servers; nil for connections in the clear. TLSOptional accepts a
-	// server without TLS.
-	TLS         *tls.Config
+	// TLS is for all servers. If it is nil, the monitor prefers TLS: it accepts any certificate and a server without TLS,
+	// and after a failed handshake it connects without TLS and logs a warning.
+	TLS *tls.Config
+	// TLSOptional lets TLS accept a server without TLS, and also a failed handshake if TLS verifies nothing.
 	TLSOptional bool
+	// TLSDisabled turns TLS off for the servers to which no TLS field applies.
+	TLSDisabled bool
 	// Quorum is how many locks make a primary monitor; the zero value is
 	// majority_of_all.
 	Quorum election.Mode
@@ -86,6 +89,9 @@ type Config struct {
 	// KeepManualReadOnly limits Policy.EnforceWritable to a primary that a restart or Lockstep has left read-only. The
 	// read_only of an operator or another tool then stays until the command resume, so that they can stop writes or move the primary.
 	KeepManualReadOnly bool
+
+	// followsDSN is set for the driver, whose watcher must reach a server just as the application does.
+	followsDSN bool
 }
 
 // ServerConfig is one server of a cluster.
@@ -105,6 +111,8 @@ type ServerConfig struct {
 	// TLS overrides that of the cluster when it is not nil.
 	TLS         *tls.Config
 	TLSOptional bool
+	// TLSDisabled turns TLS off for this server, unless its own or the cluster's TLS is set.
+	TLSDisabled bool
 	// Witness is an empty server that only votes. It implies Maintenance and the promotion rule MustNot.
 	Witness bool
 }
@@ -166,12 +174,14 @@ func derive(c Config) (Setup, error) {
 		if s.TLS != nil {
 			b.TLS, b.TLSOptional = s.TLS, s.TLSOptional
 		}
+		b.TLS, b.TLSOptional = dialer.TLSOrDefault(b.TLS, b.TLSOptional, c.TLSDisabled || s.TLSDisabled || c.followsDSN)
 		if b.TLS != nil {
 			b.TLS = b.TLS.Clone()
 			if host, _, err := net.SplitHostPort(s.Address); err == nil && b.TLS.ServerName == "" {
 				dialer.SetServerName(b.TLS, host)
 			}
 		}
+		b.TLSFallback = dialer.MayFallBack(b.TLS, b.TLSOptional) && !c.followsDSN
 		voters[s.Name] = b.Votes
 		d.Servers = append(d.Servers, b)
 	}

@@ -101,6 +101,7 @@ func (w *Watcher) show(
 	v, primary := w.Builder.build(s, offer, began, observed)
 	w.actor.Complete(v, s, primary)
 	w.reports.exchange(ctx, fleet, s, v, w.actor.Report)
+	w.warnOfFallbacks()
 	w.actor.Publish(v, s)
 	w.ticked.Store(int64(w.clock.Now()))
 }

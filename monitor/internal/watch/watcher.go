@@ -64,6 +64,8 @@ type Watcher struct {
 	reports  reports
 	doubts   doubts
 	lastTick time.Duration
+	// fallbacks are those of the previous tick.
+	fallbacks map[string]string
 }
 
 // Options are what package monitor's options set. The zero value of a field is its default.
@@ -82,8 +84,9 @@ type Options struct {
 }
 
 // NewPassive returns a watcher without an actor, which takes no locks. Its view has only what a router needs.
+// It treats the TLS settings as go-sql-driver does.
 func NewPassive(cfg Config, o Options) (*Watcher, error) {
-	cfg.Passive, o.RoutingOnly = true, true
+	cfg.Passive, cfg.followsDSN, o.RoutingOnly = true, true, true
 	return New(cfg, o, func(w *Watcher) Actor { return onlooker{w} })
 }
 

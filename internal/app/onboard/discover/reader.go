@@ -28,7 +28,7 @@ func (o Options) Login(address string) (inspect.Login, error) {
 // clusterAt loads a configuration with one server.
 func (o Options) clusterAt(address string) (config.Cluster, error) {
 	if strings.HasPrefix(address, "unix:") {
-		o.TLS = config.TLS{} // a socket has no host name to verify
+		o.TLS = config.TLS{Mode: config.TLSDisabled} // a socket has no host name to verify
 	}
 	text := draft.File{Tables: []draft.Table{o.access(), serverTable(o.Name, "s", address)}}.String()
 	f, err := config.Parse("init", []byte(text), o.Monitor.env)
