@@ -132,6 +132,18 @@ systemctl reload lockstepd
 eventually 10 was_reloaded
 running || fail "it does not survive a reload"
 
+step "without tokens, takes commands only from root, its account and its group"
+useradd --no-user-group visitor
+command_of() { runuser -u "$1" -- lockstepctl release-locks --dry-run; }
+command_of root
+command_of lockstep
+runuser -u visitor -- lockstepctl list servers
+command_of visitor 2>/tmp/last && fail "another account may send commands"
+grep 'usermod -aG lockstep visitor' /tmp/last
+usermod -aG lockstep visitor
+command_of visitor
+userdel visitor
+
 step "a second monitor, of another site"
 mkdir -p /srv/site-b
 cp /usr/bin/lockstepd /srv/site-b/

@@ -37,8 +37,11 @@ type Token struct {
 // operateUnit is the organizational unit (OU) of certificates that may operate.
 const operateUnit = "operate"
 
-// Auth says who may do what. The zero value asks nobody: clients on this host may do
-// everything, those on others may read.
+// Auth says who may do what. The zero value asks for no credentials: every client may read, and commands must come over loopback.
+//
+// On Linux, such a command must also come from root, from the program's own user, or from a member of the program's group, unless that
+// is a shared group like "users". The request's RemoteAddr must therefore be that of its connection, and a proxy counts as the user that
+// runs it. Whoever can open a Unix socket on which the handler is served may send commands.
 type Auth struct {
 	tokens atomic.Pointer[[]Token]
 	certs  bool
@@ -154,6 +157,12 @@ func (a *api) guard(need Role, h http.HandlerFunc) http.HandlerFunc {
 			deny(http.StatusForbidden, "forbidden", "the role "+c.role.String()+" does not allow this: operate is needed", c)
 		case !a.auth.asks() && !local(r):
 			deny(http.StatusForbidden, "invalid", "the name "+r.Host+" is not one of this host's own: use its address, or localhost", c)
+		case need == RoleOperate && c.how == "none":
+			if err := checkLocalUser(r); err != nil {
+				deny(http.StatusForbidden, "forbidden", err.Error(), client{role: RoleRead, how: c.how})
+				return
+			}
+			h(w, r)
 		default:
 			h(w, r)
 		}

@@ -129,7 +129,10 @@ func TestWithoutTokens(t *testing.T) {
 		return w.Code
 	}
 	const commands = "/v1/clusters/shop/commands"
-	require.Equal(t, http.StatusOK, ask("127.0.0.1", "localhost:8990", http.MethodPost, commands))
+	resp, err := http.Post(listenAndServe(t, h.api).URL+commands, "application/json", strings.NewReader(`{"action":"pause"}`))
+	require.NoError(t, err)
+	require.NoError(t, resp.Body.Close())
+	require.Equal(t, http.StatusOK, resp.StatusCode)
 	require.Equal(t, http.StatusOK, ask("192.0.2.7", "monitor:8990", http.MethodGet, "/v1/clusters"))
 	require.Equal(t, http.StatusForbidden, ask("192.0.2.7", "monitor:8990", http.MethodPost, commands))
 	require.Equal(t, http.StatusForbidden, ask("127.0.0.1", "evil.example.com", http.MethodGet, "/v1/clusters"), "a name made to lead here")

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -61,9 +62,9 @@ func (r *reader) http(v *values) HTTP {
 	return h
 }
 
-// CheckWarnings are the Warnings, and one about the default access that only the check commands print.
+// CheckWarnings are the Warnings, and one that only the check commands print, for systems on which the daemon cannot tell users apart.
 func (f *File) CheckWarnings() []Problem {
-	if h := f.HTTP; h.Listen == "" || len(h.Tokens) > 0 || h.ClientCA != "" {
+	if h := f.HTTP; runtime.GOOS == "linux" || h.Listen == "" || len(h.Tokens) > 0 || h.ClientCA != "" {
 		return f.Warnings
 	}
 	return append(slices.Clip(f.Warnings), Problem{File: f.Path, Key: "http.token_file",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -106,5 +107,9 @@ func TestCheckWarnsOfLocalCommands(t *testing.T) {
 	}
 	f, err := Parse("F", []byte(valid), nil)
 	require.NoError(t, err)
+	if runtime.GOOS == "linux" {
+		require.Empty(t, f.CheckWarnings())
+		return
+	}
 	require.ErrorContains(t, Problems(f.CheckWarnings()), "any user of this host may send commands")
 }
