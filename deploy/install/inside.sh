@@ -134,11 +134,14 @@ running || fail "it does not survive a reload"
 
 step "without tokens, takes commands only from root, its account and its group"
 useradd --no-user-group visitor
-command_of() { runuser -u "$1" -- lockstepctl release-locks --dry-run; }
+command_of() {
+	runuser -u "$1" -- curl --silent --fail-with-body -H 'Content-Type: application/json' \
+		-d '{"action": "release-locks", "dry_run": true}' http://127.0.0.1:8990/v1/clusters/main/commands
+}
 command_of root
 command_of lockstep
 runuser -u visitor -- lockstepctl list servers
-command_of visitor 2>/tmp/last && fail "another account may send commands"
+command_of visitor >/tmp/last && fail "another account may send commands"
 grep 'usermod -aG lockstep visitor' /tmp/last
 usermod -aG lockstep visitor
 command_of visitor
