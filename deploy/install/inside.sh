@@ -133,7 +133,7 @@ eventually 10 was_reloaded
 running || fail "it does not survive a reload"
 
 step "without tokens, takes commands only from root, its account and its group"
-useradd --no-user-group visitor
+useradd --system --no-user-group visitor
 command_of() {
 	runuser -u "$1" -- curl --silent --fail-with-body -H 'Content-Type: application/json' \
 		-d '{"action": "release-locks", "dry_run": true}' http://127.0.0.1:8990/v1/clusters/main/commands
