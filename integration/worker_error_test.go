@@ -33,7 +33,7 @@ func TestMySQLErrorOfAWorker(t *testing.T) {
 	m := start(t, configOf(c, slower, byHand))
 	v := until(t, m, 20*time.Second, "the worker's error is known", allOf(hasFault("not_replicating", "s3"), func(v monitor.View) bool {
 		f, _ := faultOf(v, "not_replicating", "s2")
-		return strings.HasSuffix(f.Text, "on table app.pins; Duplicate entry [...]")
+		return strings.Contains(f.Text, "on table app.pins; Duplicate entry [...] for key 'pins.PRIMARY'")
 	}))
 	require.NotContains(t, fmt.Sprintf("%+v", v), "secret")
 

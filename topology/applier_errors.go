@@ -3,8 +3,10 @@ package topology
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
@@ -26,8 +28,17 @@ var (
 	// noSpaceLeft is ENOSPC, which the servers quote in errors 3, 1026 and 1030, among others.
 	noSpaceLeft = regexp.MustCompile(`(?i)\b(errno|errcode|error):? 28\b`)
 	// errorFrame is what the servers put before and after the cause.
-	errorFrame = regexp.MustCompile(`^Worker \d+ failed executing transaction [^;]*; |, Error_code: \d+; handler error .*`)
+	errorFrame = regexp.MustCompile(`^Worker \d+ failed executing transaction [^;]*; |, Error_code: \d+(; handler error .* end_log_pos \d+)?`)
 )
+
+// ReadSQLError takes in the server's message for SQLErrno. The message can quote rows and statements, so this is the only
+// place that sees it: whatever depends on its words becomes a field here. The errors of the IO thread quote no rows.
+func (r *Replication) ReadSQLError(message string) {
+	r.FailedOnQuery, r.FailedForSpace = strings.Contains(message, "on query"), noSpaceLeft.MatchString(message)
+	if r.SQLError = message; !human.RefersToWorker(message) {
+		r.SQLError = redact.ApplierError(r.SQLErrno, message)
+	}
+}
 
 func (r *Replication) applierCause() applierCause {
 	switch r.SQLErrno {
@@ -40,16 +51,16 @@ func (r *Replication) applierCause() applierCause {
 	case sqlcode.NoSuchTable, sqlcode.BadDB, sqlcode.BadTable, sqlcode.TableExists, sqlcode.CannotUser:
 		return tablesDiffer
 	}
-	if noSpaceLeft.MatchString(r.SQLError) {
+	if r.FailedForSpace {
 		return lacksSpace
 	}
 	return otherCause
 }
 
-// applierError is the error of the SQL thread without values. If a MySQL worker's message is unknown, the number gives the cause.
+// applierError is the error of the SQL thread in short. If a MySQL worker's message is unknown, the number gives the cause.
 func (r *Replication) applierError() string {
 	if !human.RefersToWorker(r.SQLError) {
-		return errorFrame.ReplaceAllString(human.ErrorHead(r.SQLError), "")
+		return errorFrame.ReplaceAllString(r.SQLError, "")
 	}
 	return [...]string{
 		otherCause:    "a worker thread has failed",

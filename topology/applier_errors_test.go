@@ -10,7 +10,10 @@ const coordinatorError = "Coordinator stopped because there were error(s) in the
 	"failed executing transaction 'ab:5' at source log binlog.000001, end_log_pos 28. See error log and/or performance_schema"
 
 func failedApplier(flavor Flavor, errno uint64, message string) []Server {
-	return replicaWith(flavor, func(_, _ *Server, r *Replication) { r.SQL, r.SQLErrno, r.SQLError = "No", errno, message })
+	return replicaWith(flavor, func(_, _ *Server, r *Replication) {
+		r.SQL, r.SQLErrno = "No", errno
+		r.ReadSQLError(message)
+	})
 }
 
 func TestRemedyFollowsTheAppliersError(t *testing.T) {
@@ -66,7 +69,7 @@ func TestErrorOfAWorker(t *testing.T) {
 	require.Contains(t, f.Remedy, "SELECT LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker")
 
 	const known = "Worker 1 failed executing transaction 'ab:5' at source log b.1, end_log_pos 9; The table 't' is full, " +
-		"Error_code: 1114; handler error HA_ERR_RECORD_FILE_FULL; the event [...]"
+		"Error_code: 1114; handler error HA_ERR_RECORD_FILE_FULL; the event's source log b.1, end_log_pos 9"
 	f = replicationFaults(failedApplier(MySQL, 1114, known), 1, 0)[0]
 	require.Regexp(t, "error 1114: The table 't' is full$", f.Text)
 	require.NotContains(t, f.Remedy, "SELECT")

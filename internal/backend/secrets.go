@@ -23,7 +23,7 @@ func redactCell(column, value string) string {
 		return ""
 	}
 	switch column {
-	case "Last_Error", "Last_IO_Error", "Last_SQL_Error", "ERROR_MESSAGE":
+	case "Last_Error", "Last_IO_Error", "Last_SQL_Error", "ERROR_MESSAGE", "LAST_ERROR_MESSAGE":
 		return validText(redact.Text(value))
 	case "Info": // of binary log events; it also holds GTIDs, which must stay intact
 		return validText(redact.SQL(value))

@@ -29,9 +29,11 @@ func TestServerQuotesNoPassword(t *testing.T) {
 func TestReplicationErrorsQuoteNoPassword(t *testing.T) {
 	redact.Register("Zq7-configured")
 	f, _ := fleetOf(t, fakedb.New(t, fakedb.Options{Replication: []fakedb.Replication{{Host: "127.0.0.1", Port: 1, Columns: map[string]string{
-		"Last_IO_Error": "bad Zq7-config", "Last_SQL_Error": "Query: 'CREATE USER a IDENTIFIED BY 'other' ACCOUNT LOCK'",
+		"Last_IO_Error": "bad Zq7-config", "Last_SQL_Errno": "1396",
+		"Last_SQL_Error": "Error 'bad Zq7-config' on query. Default database: ''. Query: 'CREATE USER a IDENTIFIED BY 'other' ACCOUNT LOCK'",
 	}}}}))
 	servers, _ := f.Observe(t.Context())
 	require.Equal(t, "bad ********", servers[0].Replication[0].IOError)
-	require.Equal(t, "Query: 'CREATE USER a IDENTIFIED BY '********' ACCOUNT LOCK'", servers[0].Replication[0].SQLError)
+	require.Equal(t, "bad ********; statement: CREATE USER a IDENTIFIED BY [...], Error_code: 1396 (full text in the server's error log)",
+		servers[0].Replication[0].SQLError)
 }

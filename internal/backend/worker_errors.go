@@ -28,14 +28,14 @@ type coordinatorError struct {
 // workerErrors keeps what the workers have said about the errors that stand.
 type workerErrors struct {
 	mu sync.Mutex
-	// asked are the errors of the last query, and heads its answers.
-	asked   []coordinatorError
-	heads   map[coordinatorError]string
-	askedAt time.Duration
-	asking  bool
+	// asked are the errors of the last query, and messages its answers, which only ReadSQLError may read.
+	asked    []coordinatorError
+	messages map[coordinatorError]string
+	askedAt  time.Duration
+	asking   bool
 }
 
-// nameWorkerErrors replaces each coordinator's error with the head of its worker's, once that is known. It asks on a side
+// nameWorkerErrors replaces each coordinator's error with its worker's, once that is known. It asks on a side
 // connection and does not wait, so the query can neither fail nor slow a probe.
 func (p *prober) nameWorkerErrors(channels []topology.Replication) {
 	w := &p.workerErrors
@@ -62,14 +62,14 @@ func (w *workerErrors) replace(channels []topology.Replication, now time.Duratio
 		}
 		e := coordinatorError{r.Name, r.SQLError, r.SQLErrno}
 		standing = append(standing, e)
-		if head := w.heads[e]; head != "" {
-			r.SQLError = head
+		if message := w.messages[e]; message != "" {
+			r.ReadSQLError(message)
 		} else {
 			unexplained = true
 		}
 	}
 	if len(standing) == 0 { // the same transaction may fail again for another reason
-		w.asked, w.heads = nil, nil
+		w.asked, w.messages = nil, nil
 	}
 	if !unexplained || w.asking || slices.Equal(standing, w.asked) && now-w.askedAt < workerRetry {
 		return nil, false
@@ -78,20 +78,20 @@ func (w *workerErrors) replace(channels []topology.Replication, now time.Duratio
 	return standing, true
 }
 
-// record keeps only the heads, because the messages quote rows and statements.
+// record keeps the first message for each error.
 func (w *workerErrors) record(asked []coordinatorError, tables []sqlrows.Table) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.asking = false; len(tables) == 0 {
 		return
 	}
-	w.heads = map[coordinatorError]string{}
+	w.messages = map[coordinatorError]string{}
 	for i := range tables[0].Rows {
 		row := tables[0].Row(i)
 		number, _, _ := row.Uint("LAST_ERROR_NUMBER")
 		for _, e := range asked {
-			if e.channel == row.String("CHANNEL_NAME") && e.number == number && w.heads[e] == "" {
-				w.heads[e] = human.ErrorHead(row.String("LAST_ERROR_MESSAGE"))
+			if e.channel == row.String("CHANNEL_NAME") && e.number == number && w.messages[e] == "" {
+				w.messages[e] = row.String("LAST_ERROR_MESSAGE")
 			}
 		}
 	}

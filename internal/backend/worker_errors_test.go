@@ -36,10 +36,11 @@ func TestWorkersAreAskedOnlyWhileAnErrorIsUnexplained(t *testing.T) {
 	w.record(asked, []sqlrows.Table{{Columns: []string{"CHANNEL_NAME", "LAST_ERROR_NUMBER", "LAST_ERROR_MESSAGE"}, Rows: [][]*string{
 		{new("b"), new("1062"), new("another channel")},
 		{new("a"), new("3030"), new("another error")},
-		{new("a"), new("1062"), new("Duplicate entry 'secret'")},
+		{new("a"), new("1062"), new("Duplicate entry 'secret' for key 'k'")},
 		{new("a"), new("1062"), new("a later worker")},
 	}}})
-	require.Equal(t, "Duplicate entry [...]", probe(time.Hour, coordinator+"1", false))
+	require.Equal(t, "Duplicate entry [...] for key 'k', Error_code: 1062 (full text in the server's error log)",
+		probe(time.Hour, coordinator+"1", false))
 
 	probe(time.Hour, "", false)
 	require.Equal(t, coordinator+"1", probe(time.Hour, coordinator+"1", true), "the transaction has failed again")

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -45,7 +44,7 @@ func relayLogApplied(server, source string, lossy bool) condition {
 		}
 		if n := s.Unapplied(link); n > 0 {
 			return false, fmt.Sprintf("%s has yet to apply %d transactions (received %s, applied %s); SQL thread: %s %s",
-				server, n, link.Received, s.SlavePos, link.SQL, human.ErrorHead(link.SQLError))
+				server, n, link.Received, s.SlavePos, link.SQL, link.SQLError)
 		}
 		return true, ""
 	}
@@ -147,7 +146,7 @@ func caughtUpWithDonor(server, donor string) condition {
 			return false, fmt.Sprintf("%s does not replicate from %s", server, donor)
 		case !link.Running():
 			return false, fmt.Sprintf("%s: IO %s, SQL %s %s",
-				server, link.IO, link.SQL, cmp.Or(human.ErrorHead(link.SQLError), link.IOError))
+				server, link.IO, link.SQL, cmp.Or(link.SQLError, link.IOError))
 		case !hasApplied(*s, d.BinlogPos) || !hasApplied(*s, d.CurrentPos):
 			return false, fmt.Sprintf("%s has applied %s of %s", server, s.CurrentPos, d.CurrentPos)
 		}
@@ -185,7 +184,7 @@ func replicatesFrom(server, source string) condition {
 			return false, notConnected(server, source, link)
 		case link.SQLErrno != 0:
 			return false, fmt.Sprintf("%s cannot apply what %s sends: error %d: %s",
-				server, source, link.SQLErrno, human.ErrorHead(link.SQLError))
+				server, source, link.SQLErrno, link.SQLError)
 		}
 		return false, fmt.Sprintf("%s: IO %s, SQL %s", server, link.IO, link.SQL)
 	}

@@ -96,7 +96,7 @@ func (d *coordinateDrain) applied(c Cluster, since time.Duration) (bool, string)
 	read := evidence.ReadUpTo(link)
 	return link.Applied == read || d.onlyPartLeft(c) && link.SQL == "No",
 		fmt.Sprintf("%s has yet to apply its relay log (received up to %s, applied up to %s); SQL thread: %s %s",
-			d.server, evidence.Coordinates(read), evidence.Coordinates(link.Applied), link.SQL, human.ErrorHead(link.SQLError))
+			d.server, evidence.Coordinates(read), evidence.Coordinates(link.Applied), link.SQL, link.SQLError)
 }
 
 // otherDefects lists the defects of server i apart from its gtid_mode, which hides them in a ranking.

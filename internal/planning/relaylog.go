@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -75,6 +74,6 @@ func backlogApplied(server, channel string) condition {
 		}
 		link := s.Replication[i]
 		return !hasBacklog(s, link), fmt.Sprintf("%s has yet to apply its relay log (received %s, applied %s); SQL thread: %s %s",
-			server, link.Received, s.CurrentPos, link.SQL, human.ErrorHead(link.SQLError))
+			server, link.Received, s.CurrentPos, link.SQL, link.SQLError)
 	}
 }

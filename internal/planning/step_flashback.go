@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -263,7 +262,7 @@ func (compareRows) poll(x *execution) result {
 	for _, link := range t.Replication {
 		if t.Up() && link.SQL != "Yes" && link.SQLErrno != 0 {
 			return j.giveUp(x, fmt.Sprintf("%s cannot apply what the primary sends: error %d: %s",
-				t.Name, link.SQLErrno, human.ErrorHead(link.SQLError)))
+				t.Name, link.SQLErrno, link.SQLError))
 		}
 	}
 	if j.work != nil && x.c.Primary >= 0 && x.c.Servers[x.c.Primary].Name != j.order.Primary.Name {

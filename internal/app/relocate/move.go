@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
-	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -313,7 +312,7 @@ func (m *move) start(ctx context.Context, d drained) error {
 		case link.Running():
 			good++
 		case link.IOErrno != 0:
-			err = fmt.Errorf("IO thread error %d (%s)", link.IOErrno, human.ErrorHead(link.IOError))
+			err = fmt.Errorf("IO thread error %d (%s)", link.IOErrno, link.IOError)
 		case link.SQL == "No" || link.IO == "No":
 			err = fmt.Errorf("a thread has stopped (SQL error %d)", link.SQLErrno)
 		}

@@ -72,7 +72,9 @@ type Process struct {
 	flavor  topology.Flavor
 	given   bool // a position
 	stopped bool
-	errors  string // the end of its standard error
+
+	// errors belongs to exec.Cmd until the command has ended.
+	errors errorOutput
 }
 
 // Start starts the command, and calls asks when that waits for Allow. Passwords are in its environment only.
@@ -104,7 +106,7 @@ func Start(o Order, asks func()) (*Process, error) {
 		cancel()
 		return nil, fmt.Errorf("rebuild_command: %w", err)
 	}
-	cmd.Stdout, cmd.Stderr = in, (*commandErrors)(c)
+	cmd.Stdout, cmd.Stderr = in, &c.errors
 	err = cmd.Start()
 	_ = in.Close() // the command has its own
 	if err != nil {
@@ -169,8 +171,8 @@ func (c *Process) outcome(ctx context.Context, err error, limit time.Duration) e
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return fmt.Errorf("rebuild_command took longer than %v", limit)
 	case err != nil:
-		if c.errors != "" {
-			return fmt.Errorf("rebuild_command: %w: %s", err, strings.TrimSpace(printable(redact.Tail(c.errors, maxOutput))))
+		if text := c.errors.end(); text != "" {
+			return fmt.Errorf("rebuild_command: %w: %s", err, text)
 		}
 		return fmt.Errorf("rebuild_command: %w", err)
 	case !c.given:
@@ -280,18 +282,4 @@ func (c *Process) Stop() {
 	c.mu.Unlock()
 	_ = c.stdin.Close() // it may have ended
 	c.stop()
-}
-
-// commandErrors keeps the end of what a command writes on its standard error.
-type commandErrors Process
-
-// Write implements io.Writer.
-func (e *commandErrors) Write(b []byte) (int, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.errors += string(b)
-	if n := len(e.errors); n > 2*maxOutput { // more than is shown, so that a secret at the cut is recognized
-		e.errors = e.errors[n-2*maxOutput:]
-	}
-	return len(b), nil
 }

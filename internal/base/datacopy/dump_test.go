@@ -175,6 +175,22 @@ func TestDumpProvesBeforeItDeletes(t *testing.T) {
 	require.False(suite.Safety(t), Intact(err))
 }
 
+func TestFailedLoadQuotesNoRow(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, "")
+	p.target.MustExec(t, "SET GLOBAL read_only=1")
+	answer(t, p.Donor, "CREATE TABLE app.t (id INT PRIMARY KEY)", "INSERT INTO app.t VALUES (4711), (4712)")
+	d, err := NewDump(t.Context(), p.Job)
+	require.NoError(t, err)
+	t.Cleanup(d.Close)
+	rows, err := d.spool.read(d.tables[0].chunks[0])
+	require.NoError(t, err)
+	_, err = d.spool.file.WriteAt([]byte(strings.Replace(rows, "4712", "4711", 1)), d.tables[0].chunks[0].offset)
+	require.NoError(t, err)
+	require.EqualError(t, d.Replace(t.Context()),
+		"cannot load `app`.`t`: on target: Error 1062 (23000): Duplicate entry [...] for key 'PRIMARY'")
+}
+
 func TestLatestPosition(t *testing.T) {
 	t.Parallel()
 	p, err := latest("0-1-10,1-2-3", "0-1-9,1-3-4,2-1-1", true)

@@ -43,6 +43,8 @@ type session struct {
 	server string
 	db     *sql.DB
 	conn   *sql.Conn
+	// rowless is set if no statement reads or writes an application's rows, so that errors can keep their messages.
+	rowless bool
 }
 
 func (s Server) open(ctx context.Context) (*session, error) {
@@ -60,16 +62,17 @@ func (s Server) open(ctx context.Context) (*session, error) {
 		_ = db.Close()
 		return nil, fmt.Errorf("cannot log in to %s as %s: %w", s.Name, cfg.User, redact.Error(err))
 	}
-	return &session{s.Name, db, conn}, nil
+	return &session{server: s.Name, db: db, conn: conn}, nil
 }
 
-// Query runs statements on a connection of their own.
+// Query runs statements on a connection of their own. They must not handle an application's rows, which an error could quote.
 func (s Server) Query(ctx context.Context, statements string) ([]sqlrows.Table, error) {
 	c, err := s.open(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.close()
+	c.rowless = true
 	if err := c.exec(ctx, serversql.SkipSlowLog, "SET SESSION sql_mode='', autocommit=1"); err != nil {
 		return nil, err
 	}
@@ -84,6 +87,9 @@ func (s *session) close() {
 func (s *session) failed(err error) error {
 	if err == nil {
 		return nil
+	}
+	if e, ok := errors.AsType[*mysql.MySQLError](err); ok && !s.rowless {
+		e.Message = redact.ServerError(uint64(e.Number), e.Message)
 	}
 	return fmt.Errorf("on %s: %w", s.server, redact.Error(err))
 }

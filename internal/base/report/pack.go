@@ -115,14 +115,10 @@ func cut(kind field, text string, length int) string {
 	return strings.ToValidUTF8(text[:max(length-3, 0)], "") + "..."
 }
 
-// quotedValue finds a row's value in the error of a flashback or a copy. Replication errors have lost theirs already.
-// A server does not escape the quotes in a value, so nothing after the first is safe to keep.
-var quotedValue = regexp.MustCompile(`(?s)(Duplicate entry|value:|Query:) '.*`)
-
 // discreet removes what must not appear on the servers.
 func discreet(kind field, text string) string {
 	if kind == prose || kind == advice {
-		text = redact.Text(quotedValue.ReplaceAllString(text, "$1 [...]"))
+		text = redact.Text(redact.QuotedValues(text))
 	}
 	return cut(kind, text, maxText)
 }

@@ -223,7 +223,6 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 			IOErrno:        p.Number("Last_IO_Errno"),
 			SQLErrno:       p.Number("Last_SQL_Errno"),
 			IOError:        row.String("Last_IO_Error"),
-			SQLError:       row.String("Last_SQL_Error"),
 			TLS:            p.Word(source+"_SSL_Allowed", "Yes", "No", "Ignored") == "Yes",
 			TLSOptions:     sourcetls.Parse(row.String, source),
 			ReadAhead:      mariadb.ReadAhead(row, source),
@@ -234,6 +233,7 @@ func (d Dialect) ParseReplication(s *topology.Server, t *sqlrows.Table) error {
 		r.RelayLogUnopened = rowparse.RelayLogUnopened(row, &r)
 		r.SecondsBehind, r.Seconds = optional.Lag("Seconds_Behind_" + source)
 		optional.Tolerate(s)
+		r.ReadSQLError(row.String("Last_SQL_Error"))
 		r.ReadFilters(row.String)
 		p.RequireNumbers("Exec_" + source + "_Log_Pos")
 		if p.Err != nil {

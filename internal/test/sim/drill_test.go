@@ -162,8 +162,8 @@ func (s *server) describeApplier(r *topology.Replication) {
 	}
 	switch r.SQLErrno {
 	case 1062:
-		r.SQLError = "Could not execute Write_rows_v1 event on table app.t; Duplicate entry '7' for key 'PRIMARY', Error_code: 1062; " +
-			"handler error HA_ERR_FOUND_DUPP_KEY; the event's master log bin.000001, end_log_pos 4711"
+		r.ReadSQLError("Could not execute Write_rows_v1 event on table app.t; Duplicate entry '7' for key 'PRIMARY', Error_code: 1062; " +
+			"handler error HA_ERR_FOUND_DUPP_KEY; the event's master log bin.000001, end_log_pos 4711")
 	case 1950:
 		last, _ := s.last()
 		r.SQLError = fmt.Sprintf("An attempt was made to binlog GTID 0-%d-%d which would create an out-of-order sequence number "+

@@ -57,9 +57,11 @@ const (
 	SubqueryNo1Row                = 1242
 	NonUpdatableTable             = 1288
 	OptionPreventsStatement       = 1290 // read_only, among others
+	TruncatedWrongValue           = 1292
 	UnknownTimeZone               = 1298
 	SPDoesNotExist                = 1305
 	QueryInterrupted              = 1317 // by KILL QUERY
+	TruncatedWrongValueForField   = 1366
 	ProcAccessDenied              = 1370
 	NoBinaryLogging               = 1381
 	CannotUser                    = 1396 // the account exists already, or does not exist
@@ -68,13 +70,18 @@ const (
 	RowIsReferenced2              = 1451 // by a foreign key
 	NoReferencedRow2              = 1452
 	PluginIsNotLoaded             = 1524
+	NoPartitionForGivenValue      = 1526
 	EventDoesNotExist             = 1539
+	DupEntryAutoincrementCase     = 1569
 	EventsDBError                 = 1577 // obsolete in MySQL
+	DupEntryWithKeyName           = 1586
 	SlaveFatalError               = 1593 // ER_BINLOG_FATAL_ERROR in MySQL
 	SlaveRelayLogReadFailure      = 1594 // MySQL uses ReplicaRelayLogReadFailure
 	SlaveRelayLogWriteFailure     = 1595 // MySQL uses ReplicaRelayLogWriteFailure
+	SignalException               = 1644
 	WrongPerfSchemaUsage          = 1683 // MySQL's PS_THREAD_ID without performance_schema
 	WarnISSkippedTable            = 1684
+	DataOutOfRange                = 1690
 	AccessDeniedNoPassword        = 1698 // for example, the account logs in only through the socket
 	NotValidPassword              = 1819
 	MustChangePassword            = 1820
@@ -95,6 +102,7 @@ const (
 	ConnectionKilled            = 1927
 	GTIDOutOfOrder              = 1950 // gtid_strict_mode
 	StatementTimeout            = 1969 // max_statement_time
+	ConstraintFailed            = 4025
 	BackupNotRunning            = 4146
 	BackupWrongStage            = 4147
 	AccountHasBeenLockedMariaDB = 4151
@@ -107,8 +115,10 @@ const (
 	AccountHasBeenLockedMySQL           = 3118
 	SecureTransportRequired             = 3159 // of MariaDB too
 	SessionWasKilled                    = 3169
+	CannotSetGTIDPurged                 = 3546
 	DiskFullNoWait                      = 3675 // a table or a tablespace cannot be created
 	RestartServerFailed                 = 3707
+	CheckConstraintViolated             = 3819
 	CannotConvertString                 = 3854
 	ClientInteractionTimeout            = 4031 // in MariaDB, this number is ER_REFERENCED_TRG_DOES_NOT_EXIST
 	ServerSourceFatalErrorReadingBinlog = 13114
@@ -116,6 +126,7 @@ const (
 	ReplicaRelayLogReadFailure          = 13121
 	ReplicaRelayLogWriteFailure         = 13122
 	ServerReplicaAMInitRepository       = 13124 // the applier cannot load its position or its relay log
+	ServerReplicaConversionFailed       = 13146
 )
 
 // Errors of the client library (CR_), which a replica shows for the connection to its source.

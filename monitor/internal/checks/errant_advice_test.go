@@ -41,6 +41,7 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 	t.Parallel()
 	type servers = []topology.Server
 	const correction, interrupted = "gtid_binlog_state=''0-2-5,0-1-10''", "may have interrupted"
+	const onQuery = "' on query. Default database: 'app'. Query: 'DROP TABLE t'"
 	const condition = "First let s3 apply 0-1-10"
 	for name, x := range map[string]struct {
 		change func(servers)
@@ -49,7 +50,7 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 		"stopped":             {func(servers) {}, correction},
 		"the primary is lost": {func(s servers) { s[0].Evidence = topology.Refused }, correction},
 		"still applying":      {func(s servers) { s[1].Replication[0].SQL = "Yes" }, "run STOP SLAVE"},
-		"DDL took effect":     {func(s servers) { s[1].Replication[0].SQLError = "Error '" + refuses11 + "' on query." }, interrupted},
+		"DDL took effect":     {func(s servers) { s[1].Replication[0].ReadSQLError("Error '" + refuses11 + onQuery) }, interrupted},
 		"logged, not counted": {func(s servers) { s[1].SlavePos = writtenByS1(9) }, interrupted},
 		"no IO thread":        {func(s servers) { s[1].Replication[0].IO = "No" }, "keeps the relay log"},
 		"s3 needs its logs":   {func(s servers) { s[2].SlavePos = writtenByS1(9) }, condition},

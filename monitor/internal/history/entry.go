@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -41,7 +42,19 @@ func decode(stored string) (e entry, ok bool) {
 	_, _ = h.Write([]byte(stored))
 	e = entry{stored: stored, digest: digest(h.Sum64())}
 	err := json.Unmarshal([]byte(stored), &e.record)
+	removeValues(&e.record)
 	return e, err == nil && e.record.ID != "" && e.record.EndedAt != nil
+}
+
+// removeValues cuts the errors of copies and flashbacks, which older releases have stored with the values that they quote.
+func removeValues(r *operation.Record) {
+	r.Detail = redact.QuotedValues(r.Detail)
+	for i := range r.Warnings {
+		r.Warnings[i] = redact.QuotedValues(r.Warnings[i])
+	}
+	for i := range r.Steps {
+		r.Steps[i].Detail = redact.QuotedValues(r.Steps[i].Detail)
+	}
 }
 
 // encode shortens a record until it fits into a row.

@@ -25,6 +25,19 @@ func encoded(t *testing.T, r operation.Record) entry {
 	return e
 }
 
+func TestStoredValuesAreNotShown(t *testing.T) {
+	e, ok := decode(`{"id":"1","ended_at":"2026-01-01T00:00:00Z","detail":"Error 1062 (23000): Duplicate entry 'O'Neil' for key 'k'",
+		"warnings":["Incorrect integer value: 'x' for column"],"steps":[{"detail":"Table has no partition for value 4711"}]}`)
+	require.True(t, ok)
+	require.Equal(t, "Error 1062 (23000): Duplicate entry [...]", e.record.Detail)
+	require.Equal(t, []string{"Incorrect integer value: [...]"}, e.record.Warnings)
+	require.Equal(t, "Table has no partition for value [...]", e.record.Steps[0].Detail)
+
+	r := ended(1)
+	r.Detail = "Duplicate entry [...] for key 'k'; Table has no partition for value [...]; s2 is read-only"
+	require.Equal(t, r, encoded(t, r).record)
+}
+
 func TestCopiesConvergeInAnyOrder(t *testing.T) {
 	var all []entry
 	for n := 250; n > 0; n-- {

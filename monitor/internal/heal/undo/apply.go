@@ -84,7 +84,7 @@ func (s *session) undo(f format, t tableReversal, b batch) error {
 	replay := func(changes []change, keys []key) ([]digest, error) {
 		err := s.exec(f.statement(t.saved, changes))
 		switch {
-		case wire.HasCode(err, sqlcode.DupEntry, sqlcode.KeyNotFound): // the message quotes the row
+		case wire.HasCode(err, sqlcode.DupEntry, sqlcode.KeyNotFound):
 			return nil, mismatch("conflicts with one that the binary log does not account for")
 		case err != nil:
 			return nil, fmt.Errorf("replaying rows of %s: %w", t.saved.name, err)

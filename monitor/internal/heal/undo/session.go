@@ -92,7 +92,7 @@ func (s *session) read(t *table, keys []key, locking string) ([]digest, error) {
 	}
 	query := fmt.Sprintf("SELECT CASE%s END,%s FROM %s WHERE %s%s", &which, t.selectList(), t.name, strings.Join(conditions, " OR "), locking)
 	digests := make([]digest, len(keys))
-	err := s.conn.ExecuteSelectStreaming(query, new(mysql.Result), func(row []mysql.FieldValue) error {
+	err := s.conn.Stream(query, func(row []mysql.FieldValue) error {
 		i := row[0].AsUint64()
 		if row[0].Type == mysql.FieldValueTypeNull || i >= uint64(len(keys)) {
 			return fmt.Errorf("the key of %s does not identify a row", t.name)
@@ -110,7 +110,7 @@ func (s *session) read(t *table, keys []key, locking string) ([]digest, error) {
 		}
 		digests[i].add(h.Sum(nil))
 		return nil
-	}, nil)
+	})
 	return digests, err
 }
 
