@@ -32,12 +32,13 @@ type proxySQL struct {
 }
 
 // startProxySQL runs ProxySQL with its defaults, except that statements wait for a server as long as a busy machine needs.
+// have_compress is a default too, but ProxySQL's sample file names it, which makes mysql-server_capabilities look pending.
 func startProxySQL(t *testing.T) *proxySQL {
 	t.Helper()
 	p, dir := &proxySQL{adminAddr: testdb.FreeAddr(t), addr: testdb.FreeAddr(t)}, t.TempDir()
 	config := filepath.Join(dir, "proxysql.cnf")
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `admin_variables={ admin_credentials="admin:proxy-secret" mysql_ifaces=%q }
-mysql_variables={ interfaces=%q connect_timeout_server_max=120000 }
+mysql_variables={ interfaces=%q connect_timeout_server_max=120000 have_compress=true }
 `, p.adminAddr, p.addr), 0o600))
 	var log strings.Builder
 	cmd := exec.CommandContext(context.Background(), os.Getenv(proxySQLEnv), "--foreground", "--no-version-check", "-c", config, "-D", dir)

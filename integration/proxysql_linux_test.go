@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -26,6 +27,7 @@ func TestRealProxySQL(t *testing.T) {
 		t.Skip("SKIPPED: " + proxySQLEnv + " does not name the program proxysql")
 	}
 	t.Run("planned work", proxiedPlannedWork)
+	t.Run("defaults", proxiedDefaults)
 	t.Run("unsafe settings", proxiedUnsafeSettings)
 	t.Run("crash", func(t *testing.T) {
 		x := newProxied(t, 2)
@@ -85,21 +87,68 @@ func proxiedPlannedWork(t *testing.T) {
 	require.Empty(t, x.load.verify(t, x.Servers[1]))
 }
 
+// proxiedDefaults has two daemons correct one ProxySQL, on which an operator is at work.
+func proxiedDefaults(t *testing.T) {
+	x := newProxied(t, 1)
+	x.load.stop()
+	p := x.proxies[0]
+	value := func(t testing.TB, table, name string) (v string) {
+		query := fmt.Sprintf("SELECT variable_value FROM %s WHERE variable_name='mysql-%s'", table, name)
+		require.NoError(t, p.admin.QueryRowContext(t.Context(), query).Scan(&v))
+		return v
+	}
+	corrected := func(t testing.TB) bool {
+		return !slices.ContainsFunc([]string{"runtime_global_variables", "global_variables", "disk.global_variables"}, func(table string) bool {
+			return value(t, table, "query_retries_on_failure") != "0" ||
+				value(t, table, "kill_backend_connection_when_disconnect") != strconv.FormatBool(x.Primary().MySQL())
+		})
+	}
+	leftAlone := func(reason string) {
+		suite.Eventually(t, func(t testing.TB) bool {
+			fault, _ := faultOf(x.view(t, 0), "proxysql_unsafe", "")
+			return contains(fault.Text, reason)
+		}, time.Minute, 200*time.Millisecond, reason)
+		require.Equal(t, "1", value(t, "runtime_global_variables", "query_retries_on_failure"))
+	}
+	suite.Eventually(t, corrected, time.Minute, 200*time.Millisecond)
+
+	for _, d := range x.daemons {
+		d.Stop()
+	}
+	// ProxySQL respells the switch, which is no pending change.
+	p.run(t, `SET mysql-query_retries_on_failure=1; SET mysql-kill_backend_connection_when_disconnect='true'; SAVE MYSQL VARIABLES TO DISK;
+		SET mysql-commands_stats=0; LOAD MYSQL VARIABLES TO RUNTIME; SET mysql-max_connections=77`)
+	for i := range x.daemons {
+		x.startDaemon(t, i)
+	}
+	leftAlone("pending change of mysql-max_connections")
+	require.NotEqual(t, "77", value(t, "runtime_global_variables", "max_connections"))
+
+	_, port := splitAddr(t, p.adminAddr)
+	p.run(t, fmt.Sprintf(`SET admin-cluster_mysql_servers_diffs_before_sync=0; LOAD ADMIN VARIABLES TO RUNTIME;
+		INSERT INTO proxysql_servers (hostname, port) VALUES ('127.0.0.1', %s); LOAD PROXYSQL SERVERS TO RUNTIME;
+		LOAD MYSQL VARIABLES TO RUNTIME`, port))
+	leftAlone("ProxySQL Cluster synchronizes")
+
+	p.run(t, "SET admin-cluster_mysql_variables_diffs_before_sync=0; LOAD ADMIN VARIABLES TO RUNTIME")
+	suite.Eventually(t, corrected, time.Minute, 200*time.Millisecond)
+	require.NotEqual(t, "77", value(t, "disk.global_variables", "max_connections"), "an unsaved change stays unsaved")
+}
+
 // proxiedUnsafeSettings follows the remedy of the fault.
 func proxiedUnsafeSettings(t *testing.T) {
 	const code = "proxysql_unsafe"
 	x := newProxied(t, 1)
 	x.load.stop()
-	require.False(t, hasFault(code, "")(x.view(t, 0)), "the manual's settings are safe")
 	x.proxies[0].run(t, `INSERT INTO mysql_query_rules (rule_id, active, match_digest, retries, timeout) VALUES (7, 1, '^UPDATE', 2, 500);
-		LOAD MYSQL QUERY RULES TO RUNTIME; SET mysql-query_retries_on_failure=1; SET mysql-default_query_timeout=30000;
-		SET mysql-kill_backend_connection_when_disconnect='true'; LOAD MYSQL VARIABLES TO RUNTIME`)
+		LOAD MYSQL QUERY RULES TO RUNTIME; SET mysql-query_retries_on_failure=2; SET mysql-default_query_timeout=30000;
+		LOAD MYSQL VARIABLES TO RUNTIME`)
 	var fault monitor.FaultView
 	suite.Eventually(t, func(t testing.TB) bool {
 		fault, _ = faultOf(x.view(t, 0), code, "")
-		return contains(fault.Text, "mysql-query_retries_on_failure=1", "retries in query rule 7")
+		return contains(fault.Text, "mysql-query_retries_on_failure=2", "retries in query rule 7")
 	}, time.Minute, 200*time.Millisecond)
-	require.Equal(t, !x.Primary().MySQL(), contains(fault.Text, "when_disconnect=true", "query_timeout=30000", "timeout in query rule 7"))
+	require.Equal(t, !x.Primary().MySQL(), contains(fault.Text, "query_timeout=30000", "timeout in query rule 7"))
 	explained := binaries.Run(t, binaries.Current(t).Ctl(), "explain", "--server", x.daemons[0].URL).Stdout
 	t.Log(explained)
 	require.Contains(t, explained, "mysql-query_retries_on_failure=0")
@@ -169,6 +218,10 @@ reader_hostgroup = 20
 		x.startDaemon(t, i)
 	}
 	x.ctl(t, "wait", "ready", "--wait-timeout=2m")
+	for i := range x.daemons {
+		suite.Eventually(t, func(t testing.TB) bool { return !hasFault("proxysql_unsafe", "")(x.view(t, i)) },
+			time.Minute, 200*time.Millisecond, "the manual's statements and the daemon's corrections are safe")
+	}
 	x.load = startProxyLoad(t, x.proxies)
 	x.load.goesOn(t)
 	return x

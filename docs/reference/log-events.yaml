@@ -104,6 +104,8 @@
       meaning: Consul, etcd and ZooKeeper
     - names: [haproxy_set, haproxy_failed, proxysql_set, proxysql_failed]
       meaning: Proxies
+    - names: [proxysql_corrected]
+      meaning: An [unsafe default](../connect/proxies.md#safe-settings) of ProxySQL was changed, as `setting` shows
     - names: [operation_traced, traces_failed, traces_back]
       meaning: Traces
     - names: [leadership_gained, leadership_lost, leadership_handed_over, election_problem]

@@ -42,7 +42,8 @@ const (
 
 // Drive makes a proxy lead to the primary of a cluster until ctx ends: while no
 // primary is offered, and at the end, it leads nowhere. Every monitor drives the
-// proxies of its own site. HAProxy and ProxySQL are drained before a switchover.
+// proxies of its own site. HAProxy and ProxySQL are drained before a switchover. The defaults with which ProxySQL repeats
+// or kills writes are corrected.
 //
 // ProxySQL is also drained at the end, for up to 3 s, but only while the monitor still offers the primary. So end ctx,
 // and let Drive return, before you stop the monitor.
@@ -138,6 +139,7 @@ func (d *driver) look(ctx context.Context, v view.View) {
 		d.counters.stores.WithLabelValues(d.p.Name(), v.Cluster, "written").Inc()
 		d.log.Info().Str("event", d.p.Name()+"_set").Str("cluster", v.Cluster).Str("primary", want).
 			Msg("the routing of the proxy was updated")
+		d.audit.at = time.Time{} // the proxy may have restarted, and lost its settings too
 	}
 	d.checkSettings(ctx, v)
 }

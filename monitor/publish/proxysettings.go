@@ -3,6 +3,7 @@ package publish
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,7 +19,7 @@ import (
 )
 
 const (
-	// auditEvery is how often the settings of a ProxySQL are read.
+	// auditEvery is how often the settings of a ProxySQL are read. A failed attempt is repeated with the next check of the routing.
 	auditEvery = 10 * time.Second
 	// safeTimeoutMS is the shortest limit on a write that is accepted. ProxySQL's defaults are 4 and 24 hours, and it cannot
 	// turn them off.
@@ -32,25 +33,50 @@ type audit struct {
 	fault   atomic.Pointer[view.FaultView]
 }
 
-// checkSettings keeps the last finding while the settings cannot be read.
+// checkSettings corrects the unsafe defaults of a ProxySQL, and reports the unsafe settings that remain.
 func (d *driver) checkSettings(ctx context.Context, v view.View) {
 	p, isProxySQL := d.p.(ProxySQL)
-	if !isProxySQL || v.Primary == nil || (!d.audit.at.IsZero() && time.Since(d.audit.at) < auditEvery) {
+	recent := d.audit.failing == "" && !d.audit.at.IsZero() && time.Since(d.audit.at) < auditEvery
+	if !isProxySQL || v.Primary == nil || recent {
 		return
 	}
 	d.audit.at = time.Now()
-	settings, err := p.settings(ctx)
-	if err = redact.Error(err); err != nil {
-		if d.audit.failing != lasting(err) {
-			d.log.Warn().Str("event", p.Name()+"_failed").Str("cluster", v.Cluster).AnErr("error", err).
-				Msg("cannot check the settings of the proxy")
-		}
-		d.audit.failing = lasting(err)
+	err := redact.Error(d.auditSettings(ctx, p, v))
+	if err == nil {
+		d.audit.failing = ""
 		return
 	}
-	d.audit.failing = ""
+	if d.audit.failing != lasting(err) {
+		d.log.Warn().Str("event", p.Name()+"_failed").Str("cluster", v.Cluster).AnErr("error", err).
+			Msg("cannot check or correct the settings of the proxy")
+	}
+	d.audit.failing = lasting(err)
+}
+
+// auditSettings keeps the last finding while the settings cannot be read.
+func (d *driver) auditSettings(ctx context.Context, p ProxySQL, v view.View) error {
+	settings, err := p.settings(ctx)
+	if err != nil {
+		return err
+	}
 	mysql := slices.ContainsFunc(v.Servers, func(s view.ServerView) bool { return s.Flavor == topology.MySQL.String() })
-	d.audit.fault.Store(unsafeFault(p.Address, v.Monitor.Name, settings.hazards(p.Writer, !mysql)))
+	if due := settings.corrections(!mysql); len(due) > 0 {
+		var applied bool
+		if applied, err = p.correct(ctx, due); applied {
+			for _, c := range due {
+				settings.variables[c.variable] = c.safe
+				d.log.Warn().Str("event", "proxysql_corrected").Str("cluster", v.Cluster).Stringer("setting", c).
+					Msg("an unsafe default of ProxySQL was changed, for all its hostgroups")
+			}
+		}
+	}
+	fault := unsafeFault(p.Address, v.Monitor.Name, settings.hazards(p.Writer, !mysql))
+	if reason, ok := errors.AsType[leftAlone](err); ok {
+		fault.Text += "; the monitor does not correct that, because " + string(reason)
+		err = nil
+	}
+	d.audit.fault.Store(fault)
+	return err
 }
 
 // proxySettings are the settings with which ProxySQL repeats or kills statements.
@@ -245,7 +271,7 @@ func fixes(hazards []hazard) string {
 		}
 	}
 	if len(variables) > 0 {
-		variables = append(variables, "LOAD MYSQL VARIABLES TO RUNTIME", "SAVE MYSQL VARIABLES TO DISK")
+		variables = append(variables, loadVariables, "SAVE MYSQL VARIABLES TO DISK")
 	}
 	if len(rules) > 0 {
 		rules = append(rules, "LOAD MYSQL QUERY RULES TO RUNTIME", "SAVE MYSQL QUERY RULES TO DISK")

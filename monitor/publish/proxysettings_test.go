@@ -10,19 +10,24 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-func TestProxySQLDefaultsAreReported(t *testing.T) {
+func TestProxySQLDefaultsAreReportedInACluster(t *testing.T) {
 	p := newProxySQL(t, "(10,'db1',3306,'ONLINE',77)")
+	p.sql(`INSERT INTO runtime_proxysql_servers VALUES ('peer');
+ UPDATE runtime_global_variables SET variable_value='0' WHERE variable_name='admin-cluster_mysql_servers_diffs_before_sync'`)
 	d, v, _ := draining(t, ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10}, "db1:3306")
+	require.NoError(t, d.auditSettings(t.Context(), d.p.(ProxySQL), v), "a look can run out of time on a busy machine")
 	require.Equal(t, []monitor.FaultView{{Code: "proxysql_unsafe",
 		Text: "ProxySQL at " + p.server.Addr() + " of monitor m1 can apply a write twice (mysql-query_retries_on_failure=1) and kill a " +
-			"waiting commit, which confirms writes that no replica has (mysql-kill_backend_connection_when_disconnect=true)",
+			"waiting commit, which confirms writes that no replica has (mysql-kill_backend_connection_when_disconnect=true); " +
+			"the monitor does not correct that, because ProxySQL Cluster synchronizes the variables",
 		Remedy: "in ProxySQL's admin interface: SET mysql-query_retries_on_failure=0; " +
 			"SET mysql-kill_backend_connection_when_disconnect='false'; LOAD MYSQL VARIABLES TO RUNTIME; SAVE MYSQL VARIABLES TO DISK",
 	}}, d.traffic().Faults)
+	require.Equal(t, "1 true, 1 true, 1 true", p.twoVariables())
 
 	p.sql("UPDATE runtime_global_variables SET variable_value='0' WHERE variable_name LIKE '%retries%'")
 	v.Servers[0].Flavor = "mysql"
-	d.at, d.audit.at = time.Time{}, time.Now()
+	d.at, d.audit.at, d.audit.failing = time.Time{}, time.Now(), ""
 	d.look(t.Context(), v)
 	require.NotEmpty(t, d.traffic().Faults, "the settings are not read at every look")
 	d.at, d.audit.at = time.Time{}, time.Now().Add(-auditEvery)

@@ -95,16 +95,22 @@ func (p ProxySQL) route(ctx context.Context, primary string, readers hostgroup) 
 // view to all sites, drop the OFFLINE_HARD rows with their settings, and save an ONLINE row to disk.
 func checkNotSynchronized(ctx context.Context, db *sqlx.DB) error {
 	const variable = "admin-cluster_mysql_servers_diffs_before_sync"
-	var peers, diffs int
-	if err := db.GetContext(ctx, &peers, "SELECT COUNT(*) FROM runtime_proxysql_servers"); err != nil || peers == 0 {
-		return err
-	}
-	err := db.GetContext(ctx, &diffs, "SELECT variable_value FROM runtime_global_variables WHERE variable_name="+sqlquote.SQLite(variable))
-	if err != nil || diffs == 0 {
+	if synchronized, err := synchronizes(ctx, db, variable); err != nil || !synchronized {
 		return err
 	}
 	return errors.New("ProxySQL Cluster copies mysql_servers between its members, so the hostgroups do not follow the primary; " +
 		"on every member: SET " + variable + "=0; LOAD ADMIN VARIABLES TO RUNTIME; SAVE ADMIN VARIABLES TO DISK")
+}
+
+// synchronizes reports whether a ProxySQL Cluster copies the part of the configuration that a diffs_before_sync variable governs.
+func synchronizes(ctx context.Context, db *sqlx.DB, variable string) (bool, error) {
+	var peers, on int
+	if err := db.GetContext(ctx, &peers, "SELECT COUNT(*) FROM runtime_proxysql_servers"); err != nil || peers == 0 {
+		return false, err
+	}
+	err := db.GetContext(ctx, &on,
+		"SELECT COUNT(*) FROM runtime_global_variables WHERE variable_value<>'0' AND variable_name="+sqlquote.SQLite(variable))
+	return on > 0, err
 }
 
 // checkNotManaged refuses a hostgroup whose servers ProxySQL chooses.

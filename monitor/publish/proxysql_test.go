@@ -60,6 +60,10 @@ func newProxySQL(t *testing.T, disk string) *proxySQL {
  ('mysql-max_transaction_time','14400000');
  CREATE TABLE runtime_mysql_query_rules (rule_id INTEGER PRIMARY KEY, active INT DEFAULT 1, match_digest VARCHAR, match_pattern VARCHAR,
  negate_match_pattern INT DEFAULT 0, destination_hostgroup INT, timeout INT, retries INT, apply INT DEFAULT 0)`)
+	p.sql(`INSERT INTO runtime_global_variables VALUES ('admin-cluster_mysql_variables_diffs_before_sync','3'),
+ ('mysql-monitor_password','monitor'), ('mysql-monitor_enabled','true');
+ CREATE TABLE global_variables AS SELECT * FROM runtime_global_variables;
+ CREATE TABLE disk_global_variables AS SELECT * FROM runtime_global_variables`)
 	if disk != "" {
 		p.sql("INSERT INTO disk_mysql_servers (hostgroup_id, hostname, port, status, max_connections) VALUES " + disk)
 	}
@@ -75,9 +79,13 @@ func newProxySQL(t *testing.T, disk string) *proxySQL {
 const loadRuntime = "BEGIN; DELETE FROM runtime_mysql_servers; " +
 	"INSERT INTO runtime_mysql_servers SELECT * FROM mysql_servers WHERE status<>'OFFLINE_HARD'; COMMIT"
 
+const loadRuntimeVariables = "UPDATE runtime_global_variables AS r SET variable_value=m.variable_value FROM global_variables m " +
+	"WHERE m.variable_name=r.variable_name AND m.variable_name LIKE 'mysql-%'"
+
 // restart does what ProxySQL does when it starts: what is on its disk is what there is.
 func (p *proxySQL) restart() {
 	p.sql("DELETE FROM mysql_servers; INSERT INTO mysql_servers SELECT * FROM disk_mysql_servers; " + loadRuntime)
+	p.sql("DELETE FROM global_variables; INSERT INTO global_variables SELECT * FROM disk_global_variables; " + loadRuntimeVariables)
 }
 
 func (p *proxySQL) sql(statement string) [][]string {
@@ -103,14 +111,20 @@ func (p *proxySQL) answer(statement string) ([]string, [][]string, error) {
 	p.mu.Lock()
 	p.log = append(p.log, statement)
 	p.mu.Unlock()
-	if statement == "LOAD MYSQL SERVERS TO RUNTIME" {
+	switch statement {
+	case "LOAD MYSQL SERVERS TO RUNTIME":
 		statement = loadRuntime
+	case "LOAD MYSQL VARIABLES TO RUNTIME":
+		statement = loadRuntimeVariables
 	}
-	rows, err := p.run(statement)
+	rows, err := p.run(strings.ReplaceAll(statement, " disk.", " disk_"))
 	if err != nil || len(rows) == 0 {
 		// The program prints no header where there are no rows.
 		if err == nil && strings.HasPrefix(statement, "SELECT hostname, port") {
 			return []string{"hostname", "port", "status", "comment"}, nil, nil
+		}
+		if err == nil && strings.HasPrefix(statement, "SELECT variable_name") {
+			return []string{"name"}, nil, nil
 		}
 		if err == nil && strings.HasPrefix(statement, "SELECT ") {
 			return []string{"id"}, nil, nil
