@@ -137,6 +137,9 @@ func (a *app) prepare(ctx context.Context, cfg config.Cluster, f prepareFlags) (
 		changed = "Earlier steps remain in effect"
 		facts, first, err = f.firstPlan(ctx, cluster, cfg)
 	}
+	if err == nil && f.apply && cluster.TryTLS(ctx, first) {
+		facts, first, err = f.firstPlan(ctx, cluster, cfg)
+	}
 	if err != nil {
 		return result, withSentence(fmt.Errorf("%w. %s", err, changed), prepare.LeftReadOnly(facts))
 	}

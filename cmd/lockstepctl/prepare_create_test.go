@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -23,22 +24,34 @@ func newInstalled(t *testing.T, version string, args ...string) *unprepared {
 
 func newInstalledOf(t *testing.T, servers int, version string, args ...string) *unprepared {
 	t.Helper()
+	return newInstalledFrom(t, slices.Repeat([]testdb.Options{{ServerID: 1, Version: version, ExtraArgs: args}}, servers)...)
+}
+
+func newInstalledFrom(t *testing.T, servers ...testdb.Options) *unprepared {
+	t.Helper()
 	suite.Extended(t)
 	u := &unprepared{Cluster: &testdb.Cluster{}, dir: t.TempDir()}
 	u.login = []string{"--timeout=1m", "--user=admin", "--password-file=" + u.file(t, "admin", "Adm1n-pw")}
 	var addresses []string
-	for _, name := range []string{"s1", "s2", "s3"}[:servers] {
-		include := filepath.Join(u.dir, name)
-		require.NoError(t, os.Mkdir(include, 0o700))
-		s := testdb.New(t, testdb.Options{Name: name, ServerID: 1, Version: version, NoAccounts: true,
-			IncludeDir: include, ExtraArgs: args})
-		s.MustExec(t, "CREATE USER admin@'%' IDENTIFIED BY 'Adm1n-pw'", "GRANT ALL ON *.* TO admin@'%' WITH GRANT OPTION")
-		u.Servers, addresses = append(u.Servers, s), append(addresses, s.Addr())
+	for _, o := range servers {
+		addresses = append(addresses, u.install(t, o).Addr())
 	}
 	r := ctl(t, append([]string{"init", "--from", strings.Join(addresses, ","), "--secrets", u.dir}, u.login...)...)
 	require.Equal(t, exitOK, r.code, r.stderr)
 	u.config = u.file(t, "lockstep.toml", withTestTimeout(t, r.stdout))
 	return u
+}
+
+// install starts the next server, which has only an administrator.
+func (u *unprepared) install(t *testing.T, o testdb.Options) *testdb.Server {
+	t.Helper()
+	o.Name, o.NoAccounts = "s"+strconv.Itoa(len(u.Servers)+1), true
+	o.IncludeDir = filepath.Join(u.dir, o.Name)
+	require.NoError(t, os.Mkdir(o.IncludeDir, 0o700))
+	s := testdb.New(t, o)
+	s.MustExec(t, "CREATE USER admin@'%' IDENTIFIED BY 'Adm1n-pw'", "GRANT ALL ON *.* TO admin@'%' WITH GRANT OPTION")
+	u.Servers = append(u.Servers, s)
+	return s
 }
 
 // create runs prepare with a program that restarts each server, with its drop-in or without.

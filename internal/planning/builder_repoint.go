@@ -55,7 +55,8 @@ func (c Cluster) receiveOnly(i int, link *topology.Replication) bool {
 
 // tlsOf is the configured encryption of the channel of server i.
 func (pl planner) tlsOf(i int) attach.TLS {
-	return attach.TLS{Required: pl.p.ReplicationTLS, Options: pl.p.ReplicationTLSOptions[pl.c.Servers[i].Name], Usual: pl.c.TLS}
+	return attach.TLS{Required: pl.p.ReplicationTLS, Options: pl.p.ReplicationTLSOptions[pl.c.Servers[i].Name],
+		Usual: pl.c.TLS, Verification: pl.c.Verification, Offered: pl.c.OffersTLS}
 }
 
 // fallback is what a channel of server i keeps of its login in a failover.

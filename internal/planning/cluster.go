@@ -3,6 +3,7 @@ package planning
 import (
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/workload"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -113,6 +114,10 @@ type Cluster struct {
 	// TLS is true where replicas are to connect over TLS: it is configured, or they did so when one
 	// was connected last.
 	TLS bool
+	// Verification is whether those replicas verify their source.
+	Verification attach.Verification
+	// OffersTLS is attach.TLS.Offered. It is known only when a rebuild, or the rejoin of an added server, is planned.
+	OffersTLS bool
 	// Drain is nil if a switchover cannot be announced.
 	Drain *Drain
 }

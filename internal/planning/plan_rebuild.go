@@ -362,6 +362,7 @@ func (x *rebuildPlanner) historyOf(c Cluster) History {
 
 // join are the steps that make the copy replicate from the primary of c. shown stands for the position in a preview.
 func (x *rebuildPlanner) join(c Cluster, position gtid.Position, shown string) ([]Step, error) {
+	c.OffersTLS = x.c.OffersTLS && !c.TLS // the servers were tested before the copy
 	b, i := builder{planner: newPlanner(c, x.p), delay: x.delay()}, c.Index(x.t.Name)
 	t, primary := c.Servers[i], c.Servers[c.Primary]
 	repoint, err := b.repoint(repointing{server: i, source: primary, first: b.demoteSemiSync(t)})

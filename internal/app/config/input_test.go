@@ -99,6 +99,8 @@ func TestReplicationTLS(t *testing.T) {
 	const pair = "replication_tls_cert='/c'\nreplication_tls_key='/k'"
 	c := withFile(t, in(pair, "replication_tls_verify=true")+"replication_tls_cert='/c3'\nreplication_tls_verify=false", "").Clusters[0]
 	require.True(t, c.Operations.ReplicationTLS)
+	require.False(t, withFile(t, in(), "").Clusters[0].Operations.LeaveReplicationTLS)
+	require.True(t, withFile(t, in("replication_tls=false"), "").Clusters[0].Operations.LeaveReplicationTLS)
 	require.Equal(t, topology.ReplicationTLS{Cert: "/c", Key: "/k", Verify: topology.VerifyOn}, c.Servers[0].ReplicationTLS)
 	require.Equal(t, topology.ReplicationTLS{Cert: "/c3", Key: "/k", Verify: topology.VerifyOff}, c.Servers[2].ReplicationTLS)
 	require.False(t, withFile(t, in("replication_tls_verify=false"), "").Clusters[0].Operations.ReplicationTLS)

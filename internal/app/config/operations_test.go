@@ -78,7 +78,8 @@ func TestEveryOperationKeyHasAField(t *testing.T) {
 			stored++
 		}
 	}
-	require.Equal(t, reflect.TypeFor[Operations]().NumField()-1, stored, "all but ReplicationTLSOptions, which are by server")
+	require.Equal(t, reflect.TypeFor[Operations]().NumField()-2, stored, "replication_tls also sets LeaveReplicationTLS, "+
+		"and ReplicationTLSOptions are by server")
 }
 
 func TestOperationsThatAreNone(t *testing.T) {

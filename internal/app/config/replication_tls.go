@@ -51,7 +51,9 @@ func (r *reader) replicationTLS(cluster *values, c *Cluster) {
 		needed = needed || t.Verify == topology.VerifyOn || t != topology.ReplicationTLS{Verify: t.Verify}
 		c.Servers[i].ReplicationTLS = t
 	}
-	if k := "replication_tls"; needed && cluster.given(k) && !cluster.flag(k) && !cluster.bad[k] {
+	const k = "replication_tls"
+	c.Operations.LeaveReplicationTLS = cluster.given(k) && !cluster.flag(k) && !cluster.bad[k]
+	if needed && c.Operations.LeaveReplicationTLS {
 		r.problem(cluster.path(k), cluster.printed(k), "the replication_tls_* keys require TLS", "set this to true, or remove them")
 	}
 	c.Operations.ReplicationTLS = c.Operations.ReplicationTLS || needed

@@ -43,9 +43,8 @@ func (c *converter) replicationTLS(t *draft.Table, m *section, servers []*sectio
 	const key = "replication_master_ssl"
 	word := cmp.Or(m.word(key), "auto")
 	switch on, valid := boolean(word); {
-	case on:
-		t.Add("replication_tls", draft.Bool(true), "")
 	case valid:
+		t.Add("replication_tls", draft.Bool(on), "")
 	case word != "auto":
 		m.fail(key, "%q is not a known value: write on, off or auto", word)
 	case slices.ContainsFunc(servers, func(s *section) bool { return c.encryption(s) != config.TLSDisabled }):

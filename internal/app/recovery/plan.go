@@ -68,7 +68,9 @@ type Plan struct {
 	semiSync topology.SemiSync
 	// keepsFeeds is true if the server is writable already, so that its outside sources are wanted.
 	keepsFeeds bool
-	tls        bool
+	// tls and verification are how the replicas connected.
+	tls          bool
+	verification statetable.Verification
 }
 
 // RefusedError is why there is no plan.

@@ -32,14 +32,15 @@ func stored[T any](p *Plan, name string, step uint64, value T) statetable.Row {
 // beginTerm decides what the state table says when the new term begins. Marks about the data of other servers stay.
 func (p *planner) beginTerm() {
 	plan, v := &p.Plan, p.sight
-	p.tls = row[statetable.Primary](v, statetable.PrimaryName).TLS
+	last := row[statetable.Primary](v, statetable.PrimaryName)
+	p.tls, p.verification = last.TLS, last.Verification
 	if p.semiSync = row[statetable.SemiSync](v, statetable.SemiSyncName).Wanted(); !p.semiSync.PrimaryOn {
 		p.semiSync = p.target.SemiSync
 	}
 	p.enlist()
 	p.rows = append(plan.semiSyncRow(0, p.acknowledgers(v, false)),
 		stored(plan, statetable.ClosedName, 0, statetable.Closed{Recovering: p.Server, WasWritable: p.target.Writable()}),
-		stored(plan, statetable.PrimaryName, 0, statetable.Primary{Server: p.Server, TLS: p.tls}),
+		stored(plan, statetable.PrimaryName, 0, statetable.Primary{Server: p.Server, TLS: p.tls, Verification: p.verification}),
 		stored(plan, statetable.IntentName, 0, statetable.Events{Pending: p.Server}), // a monitor enables the scheduled events
 		plan.stopsRow(0, v),
 		stored(plan, statetable.SuspectsName, 0, p.suspects()))

@@ -9,8 +9,9 @@
 //
 //   - Both threads are started, unless an operator has stopped the SQL thread. A stop is an operator's if the thread has no error,
 //     the channel has run since the server's start, and Lockstep has not recorded the stop in reconcile.Stops (threads.go).
-//   - An encrypted channel stays encrypted. A new channel, or one that is refused without TLS, follows the other replicas. With
-//     replication_tls, all channels are encrypted (tls.go).
+//   - An encrypted channel stays encrypted, and keeps its verification. A new channel, or one that is refused without TLS, follows
+//     the other replicas (tls_usual.go). With replication_tls, all channels are encrypted (tls.go). Without that key, only prepare,
+//     server add and a rebuild introduce TLS, after a test of every server (tls_default.go).
 //   - A former primary resumes after its own writes (attach.go).
 //   - At a promotion, a MariaDB replica with filters resumes from the last transaction that it has logged, provided that it then
 //     applies nothing twice (rewind.go).

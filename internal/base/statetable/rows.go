@@ -42,7 +42,16 @@ type Primary struct {
 	Former    []string `json:"former,omitempty"`
 	Overruled []string `json:"overruled,omitempty"`
 	// TLS is stored because a failover between two servers leaves no channel that shows it.
-	TLS bool `json:"tls,omitempty"`
+	TLS          bool         `json:"tls,omitempty"`
+	Verification Verification `json:"verification,omitzero"`
+}
+
+// Verification is whether encrypted channels verify their source. With the zero value, a new channel has its server's default.
+type Verification struct {
+	// Skipped is true if an encrypted channel verifies nothing.
+	Skipped bool `json:"skipped,omitempty"`
+	// Kept are the servers whose last channel did verify.
+	Kept []string `json:"kept,omitempty"`
 }
 
 // Events is the part of the row IntentName that every release reads.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -43,16 +44,12 @@ func replicasOf(source string, in Input, configured map[string]topology.Replicat
 			continue
 		}
 		o := configured[s.Name]
-		already := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.TLS && verifiesSource(r.TLSOptions) })
-		if r := (replicaTLS{already || verifiesSource(o), o.CA, o.Cert}); !slices.Contains(out, r) {
+		already := slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.TLS && attach.Verifies(r.TLSOptions) })
+		if r := (replicaTLS{already || attach.Verifies(o), o.CA, o.Cert}); !slices.Contains(out, r) {
 			out = append(out, r)
 		}
 	}
 	return out
-}
-
-func verifiesSource(o topology.ReplicationTLS) bool {
-	return o.Verify == topology.VerifyOn || o.CA != "" || o.CAPath != ""
 }
 
 // readNeeds leaves out a server's certificate that nobody verifies, because its expiry changes nothing.

@@ -46,6 +46,7 @@ func binlogLogins(p *planinput.Planner, sv *topology.Server) []wire.Login {
 	replica.User, replica.Password = e.Policy.ReplicationUser, e.Policy.ReplicationPassword
 	if replica.TLS == nil && p.Store.Primary.ReplicationTLS() { // the account may require it
 		replica.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the monitor's own connection is not even encrypted
+		replica.TLSOptional = !e.Policy.ReplicationTLS
 	}
 	return []wire.Login{replica, monitor}
 }

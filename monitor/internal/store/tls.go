@@ -1,33 +1,17 @@
 package store
 
 import (
-	"slices"
-
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// ObserveTLS notes whether replicas use TLS. Disconnected channels count only if none is connected.
+// ObserveTLS notes whether replicas use TLS, and which of them verify their source.
 func (r *PrimaryRow) ObserveTLS(servers []topology.Server) {
-	connected, encrypted, configured := false, false, false
-	for i := range servers {
-		for k := range servers[i].Replication {
-			ch := &servers[i].Replication[k]
-			isSource := func(s topology.Server) bool { return s.ServerID == ch.SourceServerID }
-			if !servers[i].Up() || ch.SourceServerID == 0 || !slices.ContainsFunc(servers, isSource) {
-				continue
-			}
-			configured = configured || ch.TLS
-			if ch.IO == "Yes" {
-				connected, encrypted = true, encrypted || ch.TLS
-			}
-		}
-	}
-	if connected {
-		r.tls = encrypted
-	} else {
-		r.tls = r.tls || configured
-	}
+	r.tls, r.verification = attach.UsesTLS(servers, r.tls), attach.ObserveVerification(servers, r.verification)
 }
 
 // ReplicationTLS reports whether a new replica has to connect over TLS.
 func (r *PrimaryRow) ReplicationTLS() bool { return r.st.env.Policy.ReplicationTLS || r.tls }
+
+// Verification says whether such a replica verifies its source.
+func (r *PrimaryRow) Verification() attach.Verification { return r.verification }

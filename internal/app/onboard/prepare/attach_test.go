@@ -23,7 +23,7 @@ func TestNewReplicaIsEncryptedLikeTheOthers(t *testing.T) {
 	for want, encrypted := range map[string]bool{"MASTER_SSL=0": false, "MASTER_SSL=1": true} {
 		c := apart()
 		c.s[1].Replication = from(1)
-		c.s[1].Replication[0].TLS = encrypted
+		c.s[1].Replication[0].TLS, c.s[2].AcceptsTLS = encrypted, true
 		plan, err := NewPlan(c.cfg, c.s, c.options)
 		require.NoError(t, err)
 		require.Contains(t, fmt.Sprint(plan.Steps), want)

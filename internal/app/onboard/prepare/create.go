@@ -35,6 +35,11 @@ func (c creation) plan() (Plan, error) {
 		return Plan{}, errors.New("replication_tls is set, but " + c.primary.Name + " does not offer TLS; " +
 			"set ssl_cert and ssl_key in its my.cnf, and restart it")
 	}
+	for _, s := range c.replicas {
+		if err := s.CheckAsSource(serversOf(c.facts)); err != nil {
+			return Plan{}, err
+		}
+	}
 	for _, s := range c.unconnected() {
 		assignID(c.cfg, s, serversOf(c.facts))
 	}
@@ -63,6 +68,7 @@ func (c creation) plan() (Plan, error) {
 		p.NewReplicas = append(p.NewReplicas, s.Name)
 	}
 	p.roles, p.copies, p.Notes = c.roles, second.copies, append(p.Notes, second.Notes...)
+	p.tlsTrials = c.tlsTrials()
 	if !c.primary.Contents.empty() {
 		if !started {
 			p.trials = c.trials(p)
@@ -116,9 +122,9 @@ func (c creation) forecast() (*planner, error) {
 			s.ReadOnly, s.SuperReadOnly = topology.No, topology.No
 		case slices.Contains(c.replicas, now):
 			s.BinlogState, s.ReplicaStatus = gtid.State{}, &sqlrows.Table{}
-			s.Replication = []topology.Replication{
-				{Host: host, Port: int(port), SourceServerID: c.primary.ServerID, IO: "Yes", SQL: "Yes", UsesGTID: true},
-			}
+			link := topology.Replication{Host: host, Port: int(port), SourceServerID: c.primary.ServerID, IO: "Yes", SQL: "Yes", UsesGTID: true}
+			link.TLS, link.TLSOptions = c.tlsOf(now).On(&now.Server.Server, "")
+			s.Replication = []topology.Replication{link}
 		}
 	}
 	p := newPlanner(c.cfg, future, c.options)

@@ -37,6 +37,8 @@ type Cluster struct {
 	Warnings []string
 	cfg      config.Cluster
 	logins   map[string]inspect.Login
+	// failedTLS are the servers with which a replica has failed in TryTLS.
+	failedTLS []string
 }
 
 // NewCluster connects to nothing yet.
@@ -99,6 +101,7 @@ func (s *session) gather(ctx context.Context) error {
 	}
 	f := s.facts
 	f.Server, f.Accounts = server, map[string]Account{}
+	f.AcceptsTLS = s.acceptsTLS(ctx)
 	schema, table, _ := strings.Cut(s.cluster.cfg.Operations.WriteProbe, ".")
 	tables, tablesErr := s.Column(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+sqlquote.OneLine(schema)+
 		" AND TABLE_NAME="+sqlquote.OneLine(table))

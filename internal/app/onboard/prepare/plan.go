@@ -55,10 +55,11 @@ type Plan struct {
 	// deferred counts the last steps, which only preview a later stage.
 	deferred int
 	resumes  bool
-	// roles, copies and trials are set only with NewReplicas.
-	roles  roles
-	copies []seeding
-	trials []trial
+	// roles, copies and the trials are set only with NewReplicas.
+	roles     roles
+	copies    []seeding
+	trials    []trial
+	tlsTrials []tlsTrial
 	// neededRows is set only in a join plan.
 	neededRows []string
 }
@@ -217,6 +218,7 @@ func (p *planner) plan() error {
 	p.resetPersisted()
 	p.registerPlugins()
 	p.unregisterPlugins()
+	p.explainEncryption()
 	p.explainAckHazards()
 	p.explainFlushing()
 	p.explainCrossSite()

@@ -137,6 +137,9 @@ func (s *setUp) surveyServer(ctx context.Context) (*survey, error) {
 		if err := s.CheckNewcomer(ctx, cfg.Servers[0], s.access.User, s.access.Password); err != nil {
 			return nil, cmderr.Refusef("%v. No server was changed", err)
 		}
+		if err := s.checkAsSource(ctx, &n); err != nil {
+			return nil, cmderr.Refusef("%v. No server was changed", err)
+		}
 	}
 	n.Empty = n.Empty && !s.copied // the donor may have no tables
 	n.Returning = returning(s.List.Value, s.member)

@@ -1,0 +1,53 @@
+package planinput
+
+import (
+	"context"
+
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/planning"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// setsUpChannel reports whether a request gives a server its first channel, as opposed to returning it to the cluster.
+func setsUpChannel(c *planning.Cluster, r planning.Request) bool {
+	i := c.Index(r.To)
+	if i < 0 {
+		return false
+	}
+	added := c.Servers[i].Barred.Code == string(members.Joining) && len(c.Servers[i].Replication) == 0
+	return r.Kind == operation.Rebuild || r.Kind == operation.Rejoin && added
+}
+
+// offersTLS is planning.Cluster.OffersTLS. The monitor's own connections are the test.
+func (p *Planner) offersTLS(ctx context.Context, x *executor.Executor, c *planning.Cluster, r planning.Request) bool {
+	// An older monitor would let a former primary follow the encrypted channel with MariaDB's default verification, which can fail.
+	if c.TLS || p.Env.Policy.LeaveReplicationTLS || c.OlderMonitor != "" || x.Fleet.Handshakes == nil || !setsUpChannel(c, r) {
+		return false
+	}
+	flavor, sql := c.Servers[c.Index(r.To)].Flavor, "SHOW SESSION STATUS LIKE 'Ssl_cipher'"
+	if flavor == topology.MariaDB {
+		sql += ";SELECT @@have_ssl AS have_ssl"
+	}
+	var calls []planning.Call
+	for i := range c.Servers {
+		switch sv := &c.Servers[i]; {
+		case sv.Witness || sv.SameAs != "":
+		case !sv.Up():
+			return false
+		default:
+			calls = append(calls, quickRead(x, sv.Name, sql))
+		}
+	}
+	offers := make([]attach.Offer, len(calls))
+	for k, a := range probe(ctx, x, calls...) {
+		if a.Err != nil || len(a.Tables) == 0 {
+			return false
+		}
+		variables := map[string]string{"have_ssl": a.Tables[len(a.Tables)-1].Row(0).String("have_ssl")}
+		offers[k] = attach.OfferOf(calls[k].Server, a.Tables[0].Row(0).String("Value") != "", variables)
+	}
+	return attach.WhyClear(flavor, offers) == ""
+}
