@@ -50,7 +50,7 @@ type session struct {
 func (s Server) open(ctx context.Context) (*session, error) {
 	cfg := s.Config.Clone()
 	cfg.MultiStatements, cfg.MaxAllowedPacket, cfg.Logger = true, maxPacket, &mysql.NopLogger{}
-	connector, err := dialer.NewConnector(cfg)
+	connector, err := dialer.FallbackConnector(cfg, dialer.NewConnector)
 	if err != nil {
 		return nil, err
 	}
