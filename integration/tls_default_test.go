@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/backend"
+	"github.com/lockstep-ha/lockstep/internal/base/datacopy"
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -206,6 +207,9 @@ func logInByEveryClient(t *testing.T, s *testdb.Server) {
 	conn, err := wire.Login{Server: srv}.Open(t.Context())
 	require.NoError(t, err)
 	conn.Close()
+	donor := datacopy.Server{Config: datacopy.Login(srv.Address, srv.User, srv.Password, srv.TLS, srv.TLSOptional)}
+	_, err = donor.Query(t.Context(), "SELECT 1")
+	require.NoError(t, err)
 }
 
 // requireNoFallback tries the settings that must fail with the handshake, although this process has fallen back.
