@@ -102,8 +102,9 @@ func condition(number uint64, list string) string {
 
 var (
 	// statementHead ends at an executable comment with a string, because the string can contain the end of a comment.
-	statementHead = regexp.MustCompile("^(?:`[^`]*`|[\\pL_][\\pL\\d_$]*|[ .;,]|" + `/\*M?![^'"]*?\*/|/\*\*/|/\*(?:[^!M*]|M[^!]|\*[^/]).*?\*/)*`)
-	comment       = regexp.MustCompile(`/\*.*?\*/ *`)
+	statementHead = regexp.MustCompile("^(?:`[^`]*`|[\\pL_][\\pL\\d_$]*|[ .;,]|" +
+		`/\*M?![^'"]*?\*/|/\*\*/|/\*(?:[^!M*]|M[^!]|\*[^/]).*?\*/)*`)
+	comment = regexp.MustCompile(`/\*.*?\*/ *`)
 	// sessionFlags is what MariaDB shows before a logged statement whose session had unusual settings.
 	sessionFlags = regexp.MustCompile("^(use `(?:[^`]|``)*`; )?set (?:[@.\\w]+=[01](?:, ?)?)+; ")
 )

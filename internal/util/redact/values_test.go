@@ -58,7 +58,8 @@ func TestApplierErrorWithoutValuesIsUnchanged(t *testing.T) {
 
 func TestValueThatLooksLikeAMessage(t *testing.T) {
 	t.Parallel()
-	for _, part := range []string{"'", "\n", "\"", "' for key '", ", Error_code: 1062; ", ", Error_code: 1146; ", onQuery, position, rowEvent} {
+	parts := []string{"'", "\n", "\"", "' for key '", ", Error_code: 1062; ", ", Error_code: 1146; ", onQuery, position, rowEvent}
+	for _, part := range parts {
 		value := "secret" + part + "secret"
 		duplicate, insert := "Duplicate entry '"+value+"' for key 'k'", onQuery+"INSERT INTO t VALUES ('"+value+"')'"
 		for _, x := range []struct {
