@@ -194,7 +194,7 @@ func TestMySQLAccounts(t *testing.T) {
 	require.NotEmpty(t, v.Servers[1].Replication)
 	look.stop()
 
-	plain := start(t, configOf(c, slower, as("operator", "secret")))
+	plain := start(t, configOf(c, slower, as("operator", "secret"), func(cfg *monitor.Config) { cfg.TLSDisabled = true }))
 	until(t, plain, 10*time.Second, "the account does not get in without TLS", hasFault("access_denied", "s1"))
 	plain.stop()
 
