@@ -244,6 +244,7 @@ func TestRoleRenewsItsEarlierCertificates(t *testing.T) {
 		}
 		certificate ca 'Lockstep CA' basicConstraints=critical,CA:TRUE -days 3650 -signkey ca.key
 		certificate db1 lockstepd subjectAltName=DNS:db1 -days 825 -CA ca.pem -CAkey ca.key
+		mv db1.key decrypted.key
 		echo '$ANSIBLE_VAULT;1.1;AES256' >db1.key
 		mkdir -p -m 755 package/DEBIAN package/usr/bin
 		printf 'Package: lockstep\nVersion: 1\nArchitecture: all\nMaintainer: test\nDescription: test\n' >package/DEBIAN/control
@@ -256,7 +257,8 @@ func TestRoleRenewsItsEarlierCertificates(t *testing.T) {
 	require.Empty(t, runIn(t, ".", script...))
 	require.Equal(t, ca, readText(t, filepath.Join(dir, "ca.pem")))
 	runIn(t, dir, "openssl", "verify", "-CAfile", "ca.pem", "-verify_hostname", "db1", "db1.pem")
-	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "db1.pem"), filepath.Join(dir, "db1.key"))
+	require.Contains(t, readText(t, filepath.Join(dir, "db1.key")), "ANSIBLE_VAULT")
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "db1.pem"), filepath.Join(dir, "decrypted.key"))
 	require.NoError(t, err)
 	require.Equal(t, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, pair.Leaf.ExtKeyUsage)
 }

@@ -26,7 +26,7 @@ func certificateCommand(a *app) *cobra.Command {
 		Use: "certificate [HOST...]", Short: "Issue or renew the certificate of a monitor",
 		Long: "Sign cert.pem, with which lockstepd serves HTTPS, with the certificate authority (CA) of init --remote.\n" +
 			"Each HOST is a name or an IP address. A renewal keeps the old names, the key, and the file's owner and\n" +
-			"mode, and a running lockstepd loads the result by itself. If there is no key.pem, it gets a new key.\n" +
+			"mode, and a running lockstepd loads the result by itself. For a new key, give an empty --dir.\n" +
 			"The CA is ca.pem in the same directory, unless you give --ca. See docs/operate/certificates.md.",
 		Example: "  lockstepctl certificate --ca-key /root/ca.key   # renew this host's certificate\n" +
 			"  lockstepctl certificate db4 --dir db4 --ca /etc/lockstep/ca.pem   # files for another host",

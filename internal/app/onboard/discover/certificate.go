@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"crypto"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -75,7 +73,7 @@ func (r CertificateRequest) Issue() (Certificate, error) {
 			return Certificate{}, fmt.Errorf("%s was not issued by a CA in %s; have its own CA renew it, or move it away", r.certPath(), r.CA)
 		}
 	}
-	return r.issueFrom(cas, hosts)
+	return r.issueFrom(cas, hosts, old)
 }
 
 // previous returns the certificate that a renewal replaces, or nil.
@@ -154,7 +152,7 @@ func (r CertificateRequest) issueWithNewCA(hosts []string, old *x509.Certificate
 	return out, err
 }
 
-func (r CertificateRequest) issueFrom(cas []*x509.Certificate, hosts []string) (Certificate, error) {
+func (r CertificateRequest) issueFrom(cas []*x509.Certificate, hosts []string, old *x509.Certificate) (Certificate, error) {
 	if keys, _ := readBlocks(r.certPath(), "PRIVATE KEY"); len(keys) > 0 {
 		return Certificate{}, fmt.Errorf("%s also holds a private key, which a renewal would lose; move the key to %s", r.certPath(), r.keyPath())
 	}
@@ -166,7 +164,12 @@ func (r CertificateRequest) issueFrom(cas []*x509.Certificate, hosts []string) (
 	if err != nil {
 		return Certificate{}, err
 	}
-	cert, err := ca.sign(hosts, key.Public())
+	public := key.Public()
+	keyIsElsewhere := old != nil && !exists(r.keyPath())
+	if keyIsElsewhere {
+		public = old.PublicKey
+	}
+	cert, err := ca.sign(hosts, public)
 	if err != nil {
 		return Certificate{}, fmt.Errorf("the CA in %s cannot issue this certificate: %w; check the names and the clock, or %s",
 			r.CA, err, newCARemedy)
@@ -187,25 +190,23 @@ func (r CertificateRequest) describe(cert *x509.Certificate) Certificate {
 	return Certificate{File: r.certPath(), Hosts: namesIn(cert), Expires: cert.NotAfter, Written: []string{}}
 }
 
+// needsKey is false in a renewal without key.pem too, because http.tls_key can name another file.
+func (r CertificateRequest) needsKey() bool { return !exists(r.keyPath()) && !exists(r.certPath()) }
+
 func (r CertificateRequest) filesToWrite() []string {
-	if exists(r.keyPath()) {
-		return []string{r.certPath()}
+	if r.needsKey() {
+		return []string{r.keyPath(), r.certPath()}
 	}
-	return []string{r.keyPath(), r.certPath()}
+	return []string{r.certPath()}
 }
 
-// write leaves the files as they were if it fails.
-func (r CertificateRequest) write(cert *x509.Certificate, key crypto.Signer) (err error) {
-	if !exists(r.keyPath()) {
+// write creates the key first, so that a repetition after a failure uses it.
+func (r CertificateRequest) write(cert *x509.Certificate, key crypto.Signer) error {
+	if r.needsKey() {
 		if err := createKey(r.keyPath(), key); err != nil {
 			return err
 		}
 		r.share(r.keyPath())
-		defer func() {
-			if err != nil {
-				err = errors.Join(err, os.Remove(r.keyPath()))
-			}
-		}()
 	}
 	text := encodeCertificate(cert.Raw)
 	if !exists(r.certPath()) {

@@ -3,10 +3,10 @@ package discover
 import (
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"os"
-	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,21 +59,25 @@ func TestRenewalKeepsTheDaemonsAccess(t *testing.T) {
 	require.NoError(t, os.Rename(r.shared(certFile), target))
 	require.NoError(t, os.Symlink(target, r.shared(certFile)))
 	require.NoError(t, os.Chmod(target, 0o644))
-	require.NoError(t, os.Remove(r.shared(certKeyFile)))
 	mustIssue(t, renewalOf(r))
 	_, err := r.verifiedCertificate()
 	require.NoError(t, err)
 
-	keyMode := os.FileMode(0o600)
-	if os.Geteuid() == 0 {
-		keyMode = 0o640
-	}
-	modes := map[string]os.FileMode{target: 0o644, r.shared(certFile): os.ModeSymlink | 0o777, r.shared(certKeyFile): keyMode}
+	modes := map[string]os.FileMode{target: 0o644, r.shared(certFile): os.ModeSymlink | 0o777}
 	for path, want := range modes {
 		info, err := os.Lstat(path)
 		require.NoError(t, err)
 		require.Equal(t, want, info.Mode(), path)
 	}
+}
+
+func TestRenewalKeepsAKeyThatIsElsewhere(t *testing.T) {
+	r := writtenRemote(t)
+	require.NoError(t, os.Rename(r.shared(certKeyFile), r.shared("http.key")))
+	require.Equal(t, []string{r.shared(certFile)}, mustIssue(t, renewalOf(r)).Written)
+	require.NoFileExists(t, r.shared(certKeyFile))
+	_, err := tls.LoadX509KeyPair(r.shared(certFile), r.shared("http.key"))
+	require.NoError(t, err)
 }
 
 func TestRenewalFindsTheCAOfItsKey(t *testing.T) {
@@ -144,19 +148,6 @@ func TestRefusedCertificateChangesNothing(t *testing.T) {
 		require.NotContains(t, err.Error(), "hunter2")
 		require.Equal(t, before, filesIn(t, r.Shared, r.Private), want)
 	}
-}
-
-func TestFailedRenewalRemovesItsNewKey(t *testing.T) {
-	r := writtenRemote(t)
-	request := renewalOf(r)
-	old, err := request.previous()
-	require.NoError(t, err)
-	request.Dir = t.TempDir()
-	require.NoError(t, os.Symlink(filepath.Join(request.Dir, "gone"), request.certPath()))
-	key, err := keyOrNew(request.keyPath())
-	require.NoError(t, err)
-	require.ErrorContains(t, request.write(old, key), "cannot replace")
-	require.NoFileExists(t, request.keyPath())
 }
 
 func TestAnotherCAsCertificateIsNeverDue(t *testing.T) {

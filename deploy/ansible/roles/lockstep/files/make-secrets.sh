@@ -17,7 +17,7 @@ random() {
 	echo "$1"
 }
 
-# certificate OPTION... works in an empty directory, because the host's old key may be encrypted.
+# certificate OPTION... works in an empty directory, because the host's key may be encrypted. A renewal keeps that key.
 certificate() {
 	ctl=$new/package/usr/bin/lockstepctl
 	{ dpkg-deb -x "$package" "$new/package" && "$ctl" help certificate; } >/dev/null 2>&1 || ctl=lockstepctl
@@ -26,9 +26,9 @@ certificate() {
 		exit 1
 	fi
 	"$ctl" certificate --dir "$new" --ca "$dir/ca.pem" --ca-key "$dir/ca.key" "$@" -- "$address" >/dev/null
-	[ -e "$new/key.pem" ] || return 0
-	# The certificate comes last, so that a run after an interruption finds it still due.
-	mv "$new/key.pem" "$dir/$host.key"
+	! cmp -s "$new/cert.pem" "$dir/$host.pem" || return 0
+	# The certificate comes last, so that a run after an interruption starts again.
+	[ ! -e "$new/key.pem" ] || mv "$new/key.pem" "$dir/$host.key"
 	mv "$new/cert.pem" "$dir/$host.pem"
 	echo "$host.pem"
 }
