@@ -16,7 +16,8 @@ const (
 )
 
 // clientError is how the servers' client and dump programs print a server's error.
-var clientError = regexp.MustCompile(`(?s)^(.*?(?:ERROR|dump: Error) (\d+)(?: \(\w{5}\))?(?: at line \d+)?: )(.*?)\n?$`)
+var clientError = regexp.MustCompile(`(?s)^(.*?(?:ERROR|(?:dump|import): Error:?) (\d+)(?: \(\w{5}\))?` +
+	`(?: at line \d+(?: in file: '[^']*')?)?[:,] )(.*?)\n?$`)
 
 // errorOutput keeps the end of a command's standard error, without the rows that a client program quotes there.
 type errorOutput struct {
@@ -49,7 +50,7 @@ func (o *errorOutput) endLine() {
 	if parts := clientError.FindStringSubmatch(line); parts != nil {
 		number, _ := strconv.ParseUint(parts[2], 10, 64) // an overflow gives an unknown number
 		if message := redact.ServerError(number, parts[3]); message != parts[3] {
-			line, o.closed = parts[1]+message, true
+			line, o.closed = parts[1]+message+" (any further output is omitted)", true
 		}
 	}
 	o.kept += line

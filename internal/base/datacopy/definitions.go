@@ -127,7 +127,7 @@ func (f definition) settings() string {
 
 // create runs the statement in its schema. It ends its batch, because it may end in a comment.
 func (f definition) create(ctx context.Context, s *session) error {
-	err := s.exec(ctx, "USE "+sqlquote.Identifier(f.schema), f.settings(), f.text)
+	err := s.define(ctx, "USE "+sqlquote.Identifier(f.schema), f.settings(), f.text)
 	if failed := s.exec(ctx, rowSettings, "USE mysql"); err == nil {
 		return failed
 	}

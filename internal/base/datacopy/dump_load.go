@@ -102,7 +102,7 @@ func (d *Dump) loadTables(ctx context.Context) error {
 	for _, t := range d.tables { // a MERGE table names the parts in its own schema without that schema
 		statements = append(append(statements, "USE "+sqlquote.Identifier(t.schema)), t.create(t.object, t.body)...)
 	}
-	if err := d.target.exec(ctx, append(statements, rowSettings)...); err != nil {
+	if err := d.target.define(ctx, append(statements, rowSettings)...); err != nil {
 		return fmt.Errorf("cannot create the tables %w", err)
 	}
 	var loaded int64

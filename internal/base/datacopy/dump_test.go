@@ -191,6 +191,18 @@ func TestFailedLoadQuotesNoRow(t *testing.T) {
 		"cannot load `app`.`t`: on target: Error 1062 (23000): Duplicate entry [...] for key 'PRIMARY'")
 }
 
+func TestRefusedDefinitionKeepsItsCause(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, "")
+	p.target.MustExec(t, "SET GLOBAL read_only=1")
+	answer(t, p.Donor, "CREATE TABLE app.t (id INT PRIMARY KEY)")
+	d, err := NewDump(t.Context(), p.Job)
+	require.NoError(t, err)
+	t.Cleanup(d.Close)
+	d.tables[0].body = strings.Replace(d.tables[0].body, "int(11)", "newtype", 1)
+	require.ErrorContains(t, d.try(t.Context()), "Unknown data type: 'newtype'")
+}
+
 func TestLatestPosition(t *testing.T) {
 	t.Parallel()
 	p, err := latest("0-1-10,1-2-3", "0-1-9,1-3-4,2-1-1", true)

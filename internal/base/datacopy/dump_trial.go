@@ -100,7 +100,7 @@ func (d *Dump) sequenceRenamer() *strings.Replacer {
 
 func (d *Dump) tryTable(ctx context.Context, t *table, rename *strings.Replacer) error {
 	create := append([]string{"DROP TABLE IF EXISTS " + trialTable.String()}, t.create(trialTable, rename.Replace(t.body))...)
-	if err := d.target.exec(ctx, create...); err != nil || t.engine == "MRG_MyISAM" { // which cannot be opened without its parts
+	if err := d.target.define(ctx, create...); err != nil || t.engine == "MRG_MyISAM" { // which cannot be opened without its parts
 		return err
 	}
 	found, err := readColumns(ctx, d.target,

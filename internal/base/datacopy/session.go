@@ -103,6 +103,13 @@ func (s *session) exec(ctx context.Context, statements ...string) error {
 	return nil
 }
 
+// define is exec for statements that create empty tables or other objects. Their errors quote only a definition, and are kept whole.
+func (s *session) define(ctx context.Context, statements ...string) error {
+	defer func(before bool) { s.rowless = before }(s.rowless)
+	s.rowless = true
+	return s.exec(ctx, statements...)
+}
+
 // query returns the results of those statements that have one.
 func (s *session) query(ctx context.Context, statements ...string) (tables []sqlrows.Table, err error) {
 	for batch := range slices.Chunk(statements, batchSize) {

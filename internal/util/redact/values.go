@@ -51,6 +51,9 @@ var (
 	// conditionEnd follows each of the errors and warnings of a row event.
 	conditionEnd = regexp.MustCompile(`, Error_code: (\d+); ?`)
 	failedQuery  = regexp.MustCompile(`(?s)^Error '(.*)' on query\. Default database: '(.*?)'\. Query: '(.*?)'?$`)
+	// differentErrors has the number 0, and the numbers of the source's and the replica's error in its text.
+	differentErrors = regexp.MustCompile(`(?s)^(Query caused different errors on \w+ and \w+)\..*?` +
+		`' error code=(\d+) ;.*?', error code=(\d+)\. Default database`)
 )
 
 // ApplierError is ServerError for the error of a replica's SQL thread or worker. It keeps the transaction, the table, the
@@ -72,6 +75,12 @@ func ApplierError(number uint64, message string) string {
 
 func applierCause(number uint64, body string) string {
 	const queryMark = "Query: '"
+	if parts := differentErrors.FindStringSubmatch(body); parts != nil {
+		return fmt.Sprintf("%s: error %s on the source, and %s on the replica", parts[1], parts[2], parts[3])
+	}
+	if number >= sqlcode.MinClientError && number <= sqlcode.MaxClientError { // an applier is no client
+		number = sqlcode.SignalException
+	}
 	switch parts := failedQuery.FindStringSubmatch(body); {
 	case parts != nil && strings.Count(body, queryMark) == 1: // otherwise a value looks like the frame
 		statement := Statement(strings.Join(strings.Fields(parts[3]), " "))

@@ -10,13 +10,14 @@ var quoting = []uint64{
 	DataOutOfRange, 1912, 1916, 1917, 1918, 1977, 1978,
 	NoPartitionForGivenValue, 1863, // partitions
 	ParseError, 1139, 1592, 1676, 1710, 1711, 1939, // statements
-	1642, 1643, SignalException, // SIGNAL
+	1642, 1643, SignalException, 1000, 1001, 1002, 1003, // SIGNAL, and unused numbers that applications like to give it
 	UnknownError, 1188, 1219, 1296, 1297, 1430, 1431, 1434, 1626, 1627, 1756, 1815, // texts of engines and other servers
 }
 
 // laterPlain are the higher numbers whose messages have no value in either flavour.
 var laterPlain = []uint64{
-	QueryTimeout, ServerOfflineMode, AccountHasBeenLockedMySQL, SecureTransportRequired, SessionWasKilled, DiskFullNoWait,
+	QueryTimeout, ServerOfflineMode, SecureTransportRequired, SessionWasKilled, DiskFullNoWait,
+	AccountHasBeenLockedMySQL, AccountHasBeenLockedMariaDB,
 	CannotSetGTIDPurged, CheckConstraintViolated, ConstraintFailed, ClientInteractionTimeout,
 	ServerSourceFatalErrorReadingBinlog, ReplicaFatalError, ReplicaRelayLogReadFailure, ReplicaRelayLogWriteFailure,
 	ServerReplicaAMInitRepository, ServerReplicaConversionFailed,
