@@ -244,6 +244,7 @@ func TestReplicaThatCannotUseTLSOfASuccessor(t *testing.T) {
 	old.Prefix = []string{"env", "OPENSSL_CONF=" + policy}
 	d := newTLSDrill(t, "", olderServer(t, selfSigned(t)...), old, olderServer(t, append(selfSigned(t), "--tls-version=TLSv1.3")...))
 	require.Contains(t, d.said, "Replication is not encrypted, because no TLS connection could be made to s3")
+	d.rebuild(t, d.Servers[1])
 	d.switchTo(t, d.Servers[2])
 	d.requireEncrypted(t, d.Servers[2], "0")
 }

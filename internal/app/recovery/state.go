@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -33,7 +34,8 @@ func stored[T any](p *Plan, name string, step uint64, value T) statetable.Row {
 func (p *planner) beginTerm() {
 	plan, v := &p.Plan, p.sight
 	last := row[statetable.Primary](v, statetable.PrimaryName)
-	p.tls, p.verification = last.TLS, last.Verification
+	// The row is only as recent as the last change of the primary.
+	p.tls, p.verification = attach.UsesTLS(v.probes(), last.TLS), attach.ObserveVerification(v.probes(), last.Verification)
 	if p.semiSync = row[statetable.SemiSync](v, statetable.SemiSyncName).Wanted(); !p.semiSync.PrimaryOn {
 		p.semiSync = p.target.SemiSync
 	}

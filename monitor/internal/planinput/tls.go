@@ -2,6 +2,7 @@ package planinput
 
 import (
 	"context"
+	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
@@ -27,9 +28,9 @@ func (p *Planner) offersTLS(ctx context.Context, x *executor.Executor, c *planni
 	if c.TLS || p.Env.Policy.LeaveReplicationTLS || c.OlderMonitor != "" || x.Fleet.Handshakes == nil || !setsUpChannel(c, r) {
 		return false
 	}
-	flavor, sql := c.Servers[c.Index(r.To)].Flavor, "SHOW SESSION STATUS LIKE 'Ssl_cipher'"
+	flavor, sql := c.Servers[c.Index(r.To)].Flavor, "SHOW SESSION STATUS LIKE 'Ssl_cipher';SELECT @@tls_version AS tls_version"
 	if flavor == topology.MariaDB {
-		sql += ";SELECT @@have_ssl AS have_ssl"
+		sql += ", @@have_ssl AS have_ssl"
 	}
 	var calls []planning.Call
 	for i := range c.Servers {
@@ -46,8 +47,12 @@ func (p *Planner) offersTLS(ctx context.Context, x *executor.Executor, c *planni
 		if a.Err != nil || len(a.Tables) == 0 {
 			return false
 		}
-		variables := map[string]string{"have_ssl": a.Tables[len(a.Tables)-1].Row(0).String("have_ssl")}
-		offers[k] = attach.OfferOf(calls[k].Server, a.Tables[0].Row(0).String("Value") != "", variables)
+		encrypted, settings := a.Tables[0].Row(0).String("Value") != "", a.Tables[len(a.Tables)-1].Row(0)
+		// The replicas' own libraries are untested here, and may end at TLS 1.2.
+		if encrypted && !strings.Contains(strings.ToLower(settings.String("tls_version")), "tlsv1.2") {
+			return false
+		}
+		offers[k] = attach.OfferOf(calls[k].Server, encrypted, map[string]string{"have_ssl": settings.String("have_ssl")})
 	}
 	return attach.WhyClear(flavor, offers) == ""
 }

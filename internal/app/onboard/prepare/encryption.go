@@ -54,8 +54,9 @@ func (c creation) tlsOf(s *Facts) attach.TLS {
 }
 
 // CheckAsSource refuses a new server that the encrypted channel of a member could not follow after a failover.
+// Even a server that is never promoted can be the source from which a successor catches up.
 func (f *Facts) CheckAsSource(members []topology.Server) error {
-	if f.Witness || f.Promotion == topology.MustNot {
+	if f.Witness {
 		return nil
 	}
 	for i := range members {
