@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/reconcile"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
-	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -248,7 +247,7 @@ func (w *switchoverPlanner) checkReplication() {
 }
 
 // checkAttachment refuses to start an SQL thread unasked, to give a replica an account that does not cover its host,
-// and to let the commits of target i depend on an expired certificate or untried TLS options.
+// and to let the commits of target i depend on broken TLS or untried TLS options.
 func (w *switchoverPlanner) checkAttachment(i int) {
 	c, p := w.c, w.b.p
 	if w.r.To == "" && c.receiveOnly(i, w.link) {
@@ -259,8 +258,8 @@ func (w *switchoverPlanner) checkAttachment(i int) {
 	if k := slices.IndexFunc(faults, func(f topology.Fault) bool { return f.Code == attach.CodeHostRefused }); k >= 0 {
 		w.k.doubt("replication_host", faults[k].Remedy, "%s", faults[k].Text)
 	}
-	if f := w.b.expiredCertificate(i); f.Code != "" {
-		w.k.doubt("cannot_commit", dialer.RenewalRemedy, "replicas may be unable to connect to %s: %s", w.to.Name, f.Text)
+	if f := w.b.brokenTLS(i); f.Code != "" {
+		w.k.doubt("cannot_commit", f.Remedy, "replicas may be unable to connect to %s: %s", w.to.Name, f.Text)
 	}
 	untried := attach.UntriedTLS(c.Servers, c.Graph, c.Primary, p.ReplicationTLS, p.ReplicationTLSOptions)
 	if len(untried) > 0 && w.b.semiSyncAfter(i).Blocks() {

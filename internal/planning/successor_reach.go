@@ -57,10 +57,10 @@ func strandedWarning(to *topology.Server) string {
 	return ""
 }
 
-// expiredCertificate names an expired certificate that replicas may need to connect to server i.
-func (pl planner) expiredCertificate(i int) topology.Fault {
+// brokenTLS says that server i offers no TLS, or names an expired certificate, if replicas may need that to connect to it.
+func (pl planner) brokenTLS(i int) topology.Fault {
 	for _, f := range pl.c.Servers[i].Faults {
-		if f.Code == report.CodeCertificateExpiry && pl.c.TLS {
+		if (f.Code == report.CodeCertificateExpiry || f.Code == report.CodeTLS) && pl.c.TLS {
 			return f
 		}
 	}
@@ -89,7 +89,7 @@ func (sel selector) withinReach(s succession, candidates []candidate, fits func(
 	}
 	obstacle := sel.outOfReach
 	if obstacle(s.to).Code == "" {
-		obstacle = func(i int) topology.Fault { return cmp.Or(sel.outOfReach(i), sel.expiredCertificate(i)) }
+		obstacle = func(i int) topology.Fault { return cmp.Or(sel.outOfReach(i), sel.brokenTLS(i)) }
 	}
 	fault := obstacle(s.to)
 	if fault.Code == "" {

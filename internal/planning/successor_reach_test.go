@@ -81,10 +81,20 @@ func TestForecastNeedsThePathToADonor(t *testing.T) {
 	require.Equal(t, "s3 could not catch up in a failover, because s3 cannot connect to s2", f.Obstacles[0].Text)
 }
 
-func TestServerWithAnExpiredCertificateComesLast(t *testing.T) {
+func TestServerWithBrokenTLSComesLast(t *testing.T) {
 	t.Parallel()
-	expired := func(s *topology.Server) {
-		s.Faults = []topology.Fault{{Code: "certificate_expiry", Text: "it has expired"}}
+	for _, code := range []string{"certificate_expiry", "tls"} {
+		t.Run(code, func(t *testing.T) {
+			t.Parallel()
+			comesLast(t, code)
+		})
+	}
+}
+
+func comesLast(t *testing.T, code string) {
+	t.Helper()
+	broken := func(s *topology.Server) {
+		s.Faults = []topology.Fault{{Code: code, Text: "its TLS fails"}}
 	}
 	for name, x := range map[string]struct {
 		s2, s3 []change
@@ -94,10 +104,10 @@ func TestServerWithAnExpiredCertificateComesLast(t *testing.T) {
 		"equal":             {tls: true, want: "s3"},
 		"preferred":         {s2: []change{prefer}, tls: true, want: "s3"},
 		"has received more": {s2: []change{oneAhead}, tls: true, want: "s2"},
-		"both have expired": {s3: []change{expired}, tls: true, want: "s2"},
+		"both":              {s3: []change{broken}, tls: true, want: "s2"},
 		"no TLS":            {want: "s2"},
 	} {
-		c := cluster(server(1, down, strong), replica(2, 1, append(x.s2, lost, acknowledges, expired)...),
+		c := cluster(server(1, down, strong), replica(2, 1, append(x.s2, lost, acknowledges, broken)...),
 			replica(3, 1, append(x.s3, lost, acknowledges)...))
 		c.PrimaryDead, c.TLS = true, x.tls
 		plan, err := PlanFailover(c, policy(), Request{})

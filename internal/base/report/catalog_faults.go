@@ -12,9 +12,10 @@ var Faults = []Group{
 			Doc: "[Name lookups](../special/host-names.md) fail or are slow on the monitor's host. If the fault belongs to " +
 				"one server, the monitor cannot reach that server. A switchover [is " +
 				"refused](../special/host-names.md#while-a-name-server-is-down) unless it is forced"},
-		{Code: "tls", Verdict: MayBlock,
+		{Code: "tls", Verdict: BlocksOnReplica,
 			Explains: unobserved,
-			Doc:      "The TLS handshake fails. Check the [certificates and keys](../setup/security.md#tls-to-the-servers)"},
+			Doc: "The TLS handshake fails, or the server offers no TLS although replicas need it. Check the " +
+				"[certificates and keys](../setup/security.md#tls-to-the-servers)"},
 		{Code: "certificate_expiry", Verdict: BlocksOnReplica, Traits: Notice,
 			Doc: "A certificate expires soon, or has expired. [Renew it](../operate/certificates.md). It is also a blocker if it " +
 				"has expired and a failover needs it"},

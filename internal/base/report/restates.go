@@ -9,6 +9,7 @@ const (
 	CodeCertificateExpiry = "certificate_expiry"
 	CodeNameResolution    = "name_resolution"
 	CodeNoPath            = "no_path"
+	CodeTLS               = "tls"
 )
 
 // CodeRejoinFailed is the cause of the fault not_joined after a failed attempt.
