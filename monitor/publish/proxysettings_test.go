@@ -14,8 +14,9 @@ func TestProxySQLDefaultsAreReportedInACluster(t *testing.T) {
 	p := newProxySQL(t, "(10,'db1',3306,'ONLINE',77)")
 	p.sql(`INSERT INTO runtime_proxysql_servers VALUES ('peer');
  UPDATE runtime_global_variables SET variable_value='0' WHERE variable_name='admin-cluster_mysql_servers_diffs_before_sync'`)
-	d, v, _ := draining(t, ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10}, "db1:3306")
-	require.NoError(t, d.auditSettings(t.Context(), d.p.(ProxySQL), v), "a look can run out of time on a busy machine")
+	proxy := ProxySQL{Address: p.server.Addr(), User: "admin", Writer: 10}
+	d, v, _ := draining(t, proxy, "db1:3306")
+	require.NoError(t, d.auditSettings(t.Context(), proxy, v), "a look can run out of time on a busy machine")
 	require.Equal(t, []monitor.FaultView{{Code: "proxysql_unsafe",
 		Text: "ProxySQL at " + p.server.Addr() + " of monitor m1 can apply a write twice (mysql-query_retries_on_failure=1) and kill a " +
 			"waiting commit, which confirms writes that no replica has (mysql-kill_backend_connection_when_disconnect=true); " +
