@@ -165,8 +165,7 @@ func (r CertificateRequest) issueFrom(cas []*x509.Certificate, hosts []string, o
 		return Certificate{}, err
 	}
 	public := key.Public()
-	keyIsElsewhere := old != nil && !exists(r.keyPath())
-	if keyIsElsewhere {
+	if old != nil { // http.tls_key can name another file than key.pem
 		public = old.PublicKey
 	}
 	cert, err := ca.sign(hosts, public)
@@ -190,7 +189,7 @@ func (r CertificateRequest) describe(cert *x509.Certificate) Certificate {
 	return Certificate{File: r.certPath(), Hosts: namesIn(cert), Expires: cert.NotAfter, Written: []string{}}
 }
 
-// needsKey is false in a renewal without key.pem too, because http.tls_key can name another file.
+// needsKey is false in every renewal, which signs the key of the old certificate.
 func (r CertificateRequest) needsKey() bool { return !exists(r.keyPath()) && !exists(r.certPath()) }
 
 func (r CertificateRequest) filesToWrite() []string {

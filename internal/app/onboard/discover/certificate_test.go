@@ -78,6 +78,11 @@ func TestRenewalKeepsAKeyThatIsElsewhere(t *testing.T) {
 	require.NoFileExists(t, r.shared(certKeyFile))
 	_, err := tls.LoadX509KeyPair(r.shared(certFile), r.shared("http.key"))
 	require.NoError(t, err)
+
+	writeText(t, r.shared(certKeyFile), filesIn(t, r.Private)[CAKeyFile]) // stands for a key that is no longer used
+	mustIssue(t, renewalOf(r))
+	_, err = tls.LoadX509KeyPair(r.shared(certFile), r.shared("http.key"))
+	require.NoError(t, err)
 }
 
 func TestRenewalFindsTheCAOfItsKey(t *testing.T) {
