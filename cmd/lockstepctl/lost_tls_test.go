@@ -30,7 +30,7 @@ func loseTLS(t *testing.T, d *tlsDrill, options ...string) {
 	s1, s2, s3 := d.Servers[0], d.Servers[1], d.Servers[2]
 	w := watcher{Monitor: d.m}
 	reported := func(v monitor.View) bool {
-		return slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Code == "tls" && f.Server == s2.Name() })
+		return slices.ContainsFunc(v.Faults, func(f monitor.FaultView) bool { return f.Code == "tls_not_offered" && f.Server == s2.Name() })
 	}
 	restartWithout := func() {
 		require.NoError(t, s2.Restart(t.Context(), options...))
@@ -42,7 +42,7 @@ func loseTLS(t *testing.T, d *tlsDrill, options ...string) {
 	restartWithout()
 	w.until(t, "it is the only blocker", func(v monitor.View) bool {
 		r := v.Readiness
-		return r.State == readiness.NotReady && len(r.Blockers) == 1 && r.Blockers[0].Code == "tls"
+		return r.State == readiness.NotReady && len(r.Blockers) == 1 && r.Blockers[0].Code == "tls_not_offered"
 	})
 	r := ctl(t, "switchover", s2.Name(), "--yes", "--server", d.url)
 	require.NotEqual(t, exitOK, r.code)

@@ -60,7 +60,7 @@ func strandedWarning(to *topology.Server) string {
 // brokenTLS says that server i offers no TLS, or names an expired certificate, if replicas may need that to connect to it.
 func (pl planner) brokenTLS(i int) topology.Fault {
 	for _, f := range pl.c.Servers[i].Faults {
-		if (f.Code == report.CodeCertificateExpiry || f.Code == report.CodeTLS) && pl.c.TLS {
+		if (f.Code == report.CodeCertificateExpiry || f.Code == report.CodeTLSNotOffered) && pl.c.TLS {
 			return f
 		}
 	}

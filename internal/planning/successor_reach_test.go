@@ -83,7 +83,7 @@ func TestForecastNeedsThePathToADonor(t *testing.T) {
 
 func TestServerWithBrokenTLSComesLast(t *testing.T) {
 	t.Parallel()
-	for _, code := range []string{"certificate_expiry", "tls"} {
+	for _, code := range []string{"certificate_expiry", "tls_not_offered"} {
 		t.Run(code, func(t *testing.T) {
 			t.Parallel()
 			comesLast(t, code)

@@ -12,10 +12,11 @@ var Faults = []Group{
 			Doc: "[Name lookups](../special/host-names.md) fail or are slow on the monitor's host. If the fault belongs to " +
 				"one server, the monitor cannot reach that server. A switchover [is " +
 				"refused](../special/host-names.md#while-a-name-server-is-down) unless it is forced"},
-		{Code: "tls", Verdict: BlocksOnReplica,
+		{Code: "tls", Verdict: MayBlock,
 			Explains: unobserved,
-			Doc: "The TLS handshake fails, or the server offers no TLS although replicas need it. Check the " +
-				"[certificates and keys](../setup/security.md#tls-to-the-servers)"},
+			Doc:      "The TLS handshake fails. Check the [certificates and keys](../setup/security.md#tls-to-the-servers)"},
+		{Code: "tls_not_offered", Verdict: BlocksOnReplica,
+			Doc: "The server offers no TLS, and the replicas would follow it only over [TLS](../setup/security.md#tls-to-the-servers)"},
 		{Code: "certificate_expiry", Verdict: BlocksOnReplica, Traits: Notice,
 			Doc: "A certificate expires soon, or has expired. [Renew it](../operate/certificates.md). It is also a blocker if it " +
 				"has expired and a failover needs it"},

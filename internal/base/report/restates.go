@@ -9,7 +9,7 @@ const (
 	CodeCertificateExpiry = "certificate_expiry"
 	CodeNameResolution    = "name_resolution"
 	CodeNoPath            = "no_path"
-	CodeTLS               = "tls"
+	CodeTLSNotOffered     = "tls_not_offered"
 )
 
 // CodeRejoinFailed is the cause of the fault not_joined after a failed attempt.

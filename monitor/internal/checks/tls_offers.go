@@ -17,7 +17,8 @@ func findMissingTLS(p *operation.Policy, in Input) map[string]topology.Fault {
 	faults := map[string]topology.Fault{}
 	for i := range in.Servers {
 		source := &in.Servers[i]
-		if !in.TLS || !source.LacksTLS || !hasData(source) {
+		onlyFollows := source.Promotion == topology.MustNot && !source.SemiSync.ReplicaOn // as a replica for backups does
+		if !in.TLS || !source.LacksTLS || !hasData(source) || onlyFollows {
 			continue
 		}
 		var names []string
@@ -27,7 +28,7 @@ func findMissingTLS(p *operation.Policy, in Input) map[string]topology.Fault {
 			}
 		}
 		if len(names) > 0 {
-			faults[source.Name] = topology.Fault{Code: report.CodeTLS,
+			faults[source.Name] = topology.Fault{Code: report.CodeTLSNotOffered,
 				Text: source.Name + " offers no TLS, without which " + human.List(names, "and") + " cannot replicate from it",
 				Remedy: "correct ssl_cert, ssl_key and tls_version in the my.cnf of " + source.Name + ", and restart it; " +
 					"its error log says why a certificate was not loaded"}

@@ -43,3 +43,14 @@ func TestMissingTLSIsAFaultOnlyIfReplicasInsist(t *testing.T) {
 		require.Equal(t, "s2 offers no TLS, without which "+x.who+" cannot replicate from it", faults["s2"].Text, name)
 	}
 }
+
+func TestServerThatOnlyFollowsNeedsNoTLS(t *testing.T) {
+	t.Parallel()
+	in := Input{TLS: true, Servers: []topology.Server{
+		{Name: "s1", Evidence: topology.Answered, Flavor: topology.MySQL},
+		{Name: "s2", Evidence: topology.Answered, Flavor: topology.MySQL, LacksTLS: true, Promotion: topology.MustNot},
+	}}
+	require.Empty(t, findMissingTLS(&operation.Policy{}, in))
+	in.Servers[1].SemiSync.ReplicaOn = true
+	require.Contains(t, findMissingTLS(&operation.Policy{}, in), "s2", "a successor may need its copy of a commit")
+}
