@@ -98,7 +98,8 @@ func proxiedDefaults(t *testing.T) {
 		return v
 	}
 	corrected := func(t testing.TB) bool {
-		return !slices.ContainsFunc([]string{"runtime_global_variables", "global_variables", "disk.global_variables"}, func(table string) bool {
+		tables := []string{"runtime_global_variables", "global_variables", "disk.global_variables"}
+		return !slices.ContainsFunc(tables, func(table string) bool {
 			return value(t, table, "query_retries_on_failure") != "0" ||
 				value(t, table, "kill_backend_connection_when_disconnect") != strconv.FormatBool(x.Primary().MySQL())
 		})

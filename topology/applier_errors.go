@@ -28,7 +28,8 @@ var (
 	// noSpaceLeft is ENOSPC, which the servers quote in errors 3, 1026 and 1030, among others.
 	noSpaceLeft = regexp.MustCompile(`(?i)\b(errno|errcode|error):? 28\b`)
 	// errorFrame is what the servers put before and after the cause.
-	errorFrame = regexp.MustCompile(`^Worker \d+ failed executing transaction [^;]*; |, Error_code: \d+(; handler error .* end_log_pos \d+)?`)
+	errorFrame = regexp.MustCompile(`^Worker \d+ failed executing transaction [^;]*; |` +
+		`, Error_code: \d+(; handler error .* end_log_pos \d+)?`)
 )
 
 // ReadSQLError takes in the server's message for SQLErrno. The message can quote rows and statements, so this is the only

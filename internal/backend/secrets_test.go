@@ -30,7 +30,8 @@ func TestReplicationErrorsQuoteNoPassword(t *testing.T) {
 	redact.Register("Zq7-configured")
 	f, _ := fleetOf(t, fakedb.New(t, fakedb.Options{Replication: []fakedb.Replication{{Host: "127.0.0.1", Port: 1, Columns: map[string]string{
 		"Last_IO_Error": "bad Zq7-config", "Last_SQL_Errno": "1396",
-		"Last_SQL_Error": "Error 'bad Zq7-config' on query. Default database: ''. Query: 'CREATE USER a IDENTIFIED BY 'other' ACCOUNT LOCK'",
+		"Last_SQL_Error": "Error 'bad Zq7-config' on query. Default database: ''. " +
+			"Query: 'CREATE USER a IDENTIFIED BY 'other' ACCOUNT LOCK'",
 	}}}}))
 	servers, _ := f.Observe(t.Context())
 	require.Equal(t, "bad ********", servers[0].Replication[0].IOError)

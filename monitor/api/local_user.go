@@ -23,7 +23,7 @@ const overflowUID = 65534
 // sharedGroups are groups to which systems add unrelated accounts, so that a membership says nothing about Lockstep.
 var sharedGroups = []string{"root", "users", "staff", "nogroup", "nobody", "domain users"}
 
-const tokenRemedy = "set http.token_file in the configuration of lockstepd and send a token"
+const tokenRemedy = "set http.token_file in the configuration of lockstepd and send a token" //nolint:gosec // no credential
 
 // checkLocalUser returns why a client on this host may not send a command without credentials, or nil if it may.
 // Only Linux tells who owns a TCP connection. The permissions of a Unix socket are the embedding program's choice.
@@ -36,7 +36,7 @@ func checkLocalUser(r *http.Request) error {
 	if err != nil {
 		return fmt.Errorf("without tokens, the daemon must know which user sent a command, but %w; or %s", err, tokenRemedy)
 	}
-	return admit(lookupAccount(uid), lookupAccount(uint32(os.Geteuid())), ownGroup())
+	return admit(lookupAccount(uid), lookupAccount(uint32(os.Geteuid())), ownGroup()) //nolint:gosec // a user ID has 32 bits
 }
 
 // sender returns the user ID of a client. proc is this process's directory in /proc. An error ends with a remedy.

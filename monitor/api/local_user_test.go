@@ -27,7 +27,8 @@ func TestAdmit(t *testing.T) {
 
 	const token = ", or set http.token_file in the configuration of lockstepd and send a token"
 	require.EqualError(t, admit(other, daemon, own), "the user bert may not send commands, because without tokens only root or the user "+
-		"lockstep or a member of the group lockstep may: run lockstepctl with sudo, or join the group (sudo usermod -aG lockstep bert)"+token)
+		"lockstep or a member of the group lockstep may: run lockstepctl with sudo, "+
+		"or join the group (sudo usermod -aG lockstep bert)"+token)
 	require.EqualError(t, admit(other, daemon, user.Group{Gid: "100", Name: "users"}),
 		"the user bert may not send commands, because without tokens only root or the user lockstep may: run lockstepctl with sudo"+token)
 	require.EqualError(t, admit(other, root, user.Group{Gid: "0", Name: "root"}),

@@ -20,8 +20,8 @@ func operationKeysOf(o *Operations) []key {
 		{name: "replication_password_file", doc: passwordFileDoc},
 		{name: "replication_password_env", check: checkVariable, hide: true, doc: passwordEnvDoc},
 		{name: "replication_tls", store: toFlag(&o.ReplicationTLS), kind: kindBool,
-			doc: "With true, all replicas connect over TLS. Without this key, prepare, server add and a rebuild set up TLS if the servers " +
-				"offer it. With false, they do so only if other replicas use TLS. A replica that uses TLS always keeps it."},
+			doc: "With true, all replicas connect over TLS. Without this key, prepare, server add and a rebuild set up TLS if the " +
+				"servers offer it. With false, they do so only if other replicas use TLS. A replica that uses TLS always keeps it."},
 
 		{name: "auto_failover", store: toFlag(&o.AutoFailover), kind: kindBool, def: false,
 			doc: "Replace a primary that has failed; needs replication_user."},

@@ -124,7 +124,7 @@ func TestRefusedLoginsStayBelowMaxConnectErrors(t *testing.T) {
 func TestMayFallBack(t *testing.T) {
 	require.True(t, MayFallBack(TLSOrDefault(nil, false, false)))
 	require.False(t, MayFallBack(TLSOrDefault(nil, true, true)), "disabled")
-	required, optional := TLSOrDefault(&tls.Config{InsecureSkipVerify: true}, false, true) //nolint:gosec // tls = "required"
+	required, optional := TLSOrDefault(&tls.Config{InsecureSkipVerify: true}, false, true) // tls = "required"
 	require.NotNil(t, required, "a configuration outweighs disabled")
 	require.False(t, MayFallBack(required, optional))
 	verifying := new(tls.Config)

@@ -38,8 +38,9 @@ func TestApplierErrorKeepsWhatIsSafe(t *testing.T) {
 			"Query partially completed on the master. [...], Error_code: 1317"},
 		{3616, "Longitude 4711.0 is out of range", omitted + ", Error_code: 3616"},
 		{0, "Query caused different errors: 4711", omitted + ", Error_code: 0"},
-		{0, "Query caused different errors on master and slave.     Error on master: message (format)='Duplicate entry '%-.192T' for key %d' " +
-			"error code=1062 ; Error on slave: actual message='no error', error code=0. Default database: 'a'. Query: 'INSERT t VALUE (4711)'",
+		{0, "Query caused different errors on master and slave.     Error on master: " +
+			"message (format)='Duplicate entry '%-.192T' for key %d' error code=1062 ; " +
+			"Error on slave: actual message='no error', error code=0. Default database: 'a'. Query: 'INSERT t VALUE (4711)'",
 			"Query caused different errors on master and slave: error 1062 on the source, and 0 on the replica, Error_code: 0"},
 	} {
 		require.Equal(t, x.want+seeLog, ApplierError(x.number, x.message))

@@ -70,7 +70,8 @@ func (r CertificateRequest) Issue() (Certificate, error) {
 		case r.IfDue && (i < 0 || !due(old, cas[i], hosts)):
 			return r.describe(old), nil
 		case i < 0:
-			return Certificate{}, fmt.Errorf("%s was not issued by a CA in %s; have its own CA renew it, or move it away", r.certPath(), r.CA)
+			return Certificate{}, fmt.Errorf("%s was not issued by a CA in %s; have its own CA renew it, or move it away",
+				r.certPath(), r.CA)
 		}
 	}
 	return r.issueFrom(cas, hosts, old)
@@ -154,7 +155,8 @@ func (r CertificateRequest) issueWithNewCA(hosts []string, old *x509.Certificate
 
 func (r CertificateRequest) issueFrom(cas []*x509.Certificate, hosts []string, old *x509.Certificate) (Certificate, error) {
 	if keys, _ := readBlocks(r.certPath(), "PRIVATE KEY"); len(keys) > 0 {
-		return Certificate{}, fmt.Errorf("%s also holds a private key, which a renewal would lose; move the key to %s", r.certPath(), r.keyPath())
+		return Certificate{}, fmt.Errorf("%s also holds a private key, which a renewal would lose; move the key to %s",
+			r.certPath(), r.keyPath())
 	}
 	ca, err := findAuthority(cas, r.CA, r.CAKey)
 	if err != nil {
@@ -213,7 +215,8 @@ func (r CertificateRequest) write(cert *x509.Certificate, key crypto.Signer) err
 		return create(r.certPath(), string(text))
 	}
 	if err := config.ReplaceFile(r.certPath(), text); err != nil {
-		return fmt.Errorf("cannot replace %s: %w; run the command as root, or as the owner of the file and its directory", r.certPath(), err)
+		return fmt.Errorf("cannot replace %s: %w; run the command as root, or as the owner of the file and its directory",
+			r.certPath(), err)
 	}
 	return nil
 }

@@ -122,7 +122,9 @@ func (c creation) forecast() (*planner, error) {
 			s.ReadOnly, s.SuperReadOnly = topology.No, topology.No
 		case slices.Contains(c.replicas, now):
 			s.BinlogState, s.ReplicaStatus = gtid.State{}, &sqlrows.Table{}
-			link := topology.Replication{Host: host, Port: int(port), SourceServerID: c.primary.ServerID, IO: "Yes", SQL: "Yes", UsesGTID: true}
+			link := topology.Replication{
+				Host: host, Port: int(port), SourceServerID: c.primary.ServerID, IO: "Yes", SQL: "Yes", UsesGTID: true,
+			}
 			link.TLS, link.TLSOptions = c.tlsOf(now).On(&now.Server.Server, "")
 			s.Replication = []topology.Replication{link}
 		}
