@@ -23,7 +23,7 @@ type certificateAnswer struct {
 func certificateCommand(a *app) *cobra.Command {
 	var r discover.CertificateRequest
 	cmd := &cobra.Command{
-		Use: "certificate [HOST...]", Short: "Issue or renew the certificate of a monitor",
+		Use: "certificate [HOST...]", Short: "Issue or renew the certificate of a monitor", Args: cobra.ArbitraryArgs,
 		Long: "Sign cert.pem, with which lockstepd serves HTTPS, with the certificate authority (CA) of init --remote.\n" +
 			"Each HOST is a name or an IP address. A renewal keeps the old names, the key, and the file's owner and\n" +
 			"mode, and a running lockstepd loads the result by itself. For a new key, give an empty --dir.\n" +
