@@ -19,11 +19,13 @@ var (
 	// These names follow the value. Only the end of a message is certain not to be a part of the value.
 	keyName    = regexp.MustCompile(` for key '[\w.$-]+'$`)
 	columnName = regexp.MustCompile(" for column [`'][\\w.$`]+[`'] at row \\d+$")
+	// failedGuard is how Lockstep's own scripts stop: they assign the reason to sql_mode.
+	failedGuard = regexp.MustCompile(`^[^']*'sql_mode'`)
 )
 
 // ServerError returns the message of a server's error if its number rules out a value, and otherwise a description.
 func ServerError(number uint64, message string) string {
-	if sqlcode.QuotesNoRow(number) {
+	if sqlcode.QuotesNoRow(number) || number == sqlcode.WrongValueForVar && failedGuard.MatchString(message) {
 		return message
 	}
 	switch number {

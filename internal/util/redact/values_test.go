@@ -60,6 +60,13 @@ func TestApplierErrorWithoutValuesIsUnchanged(t *testing.T) {
 	}
 }
 
+func TestGuardKeepsItsReason(t *testing.T) {
+	t.Parallel()
+	const guard = "Variable 'sql_mode' can't be set to the value of 'it was written to since the save'"
+	require.Equal(t, guard, ServerError(1231, guard))
+	require.Equal(t, omitted, ServerError(1231, "Variable 'time_zone' can't be set to the value of 'secret'"))
+}
+
 func TestValueThatLooksLikeAMessage(t *testing.T) {
 	t.Parallel()
 	parts := []string{"'", "\n", "\"", "' for key '", ", Error_code: 1062; ", ", Error_code: 1146; ", onQuery, position, rowEvent}

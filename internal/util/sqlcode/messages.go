@@ -6,7 +6,7 @@ import "slices"
 // The flavours share these numbers or leave them unused, and neither adds errors there.
 var quoting = []uint64{
 	DupEntry, DupEntryAutoincrementCase, DupEntryWithKeyName, 1741, 1761, 1762, // keys
-	1231, 1291, TruncatedWrongValue, 1300, TruncatedWrongValueForField, 1367, 1411, 1470, 1525, // unfit values
+	WrongValueForVar, 1291, TruncatedWrongValue, 1300, TruncatedWrongValueForField, 1367, 1411, 1470, 1525, // unfit values
 	DataOutOfRange, 1912, 1916, 1917, 1918, 1977, 1978,
 	NoPartitionForGivenValue, 1863, // partitions
 	ParseError, 1139, 1592, 1676, 1710, 1711, 1939, // statements

@@ -54,6 +54,7 @@ const (
 	UserLimitReached              = 1226
 	SpecificAccessDenied          = 1227 // the statement needs a global privilege
 	MasterFatalErrorReadingBinlog = 1236 // a replica of MySQL shows ServerSourceFatalErrorReadingBinlog
+	WrongValueForVar              = 1231
 	SubqueryNo1Row                = 1242
 	NonUpdatableTable             = 1288
 	OptionPreventsStatement       = 1290 // read_only, among others
