@@ -53,8 +53,8 @@ const (
 	ErrorWhenExecutingCommand     = 1220
 	UserLimitReached              = 1226
 	SpecificAccessDenied          = 1227 // the statement needs a global privilege
-	MasterFatalErrorReadingBinlog = 1236 // a replica of MySQL shows ServerSourceFatalErrorReadingBinlog
 	WrongValueForVar              = 1231
+	MasterFatalErrorReadingBinlog = 1236 // a replica of MySQL shows ServerSourceFatalErrorReadingBinlog
 	SubqueryNo1Row                = 1242
 	NonUpdatableTable             = 1288
 	OptionPreventsStatement       = 1290 // read_only, among others
