@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/elide"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
-	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
 
@@ -37,7 +37,7 @@ var (
 func (r *Replication) ReadSQLError(message string) {
 	r.FailedOnQuery, r.FailedForSpace = strings.Contains(message, "on query"), noSpaceLeft.MatchString(message)
 	if r.SQLError = message; !human.RefersToWorker(message) {
-		r.SQLError = redact.ApplierError(r.SQLErrno, message)
+		r.SQLError = elide.ApplierError(r.SQLErrno, message)
 	}
 }
 

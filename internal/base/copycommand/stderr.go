@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/util/elide"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
@@ -49,7 +50,7 @@ func (o *errorOutput) endLine() {
 	}
 	if parts := clientError.FindStringSubmatch(line); parts != nil {
 		number, _ := strconv.ParseUint(parts[2], 10, 64) // an overflow gives an unknown number
-		if message := redact.ServerError(number, parts[3]); message != parts[3] {
+		if message := elide.ServerError(number, parts[3]); message != parts[3] {
 			line, o.closed = parts[1]+message+" (any further output is omitted)", true
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/internal/util/elide"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
@@ -89,7 +90,7 @@ func (s *session) failed(err error) error {
 		return nil
 	}
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok && !s.rowless {
-		e.Message = redact.ServerError(uint64(e.Number), e.Message)
+		e.Message = elide.ServerError(uint64(e.Number), e.Message)
 	}
 	return fmt.Errorf("on %s: %w", s.server, redact.Error(err))
 }

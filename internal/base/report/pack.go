@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/elide"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
@@ -118,7 +119,7 @@ func cut(kind field, text string, length int) string {
 // discreet removes what must not appear on the servers.
 func discreet(kind field, text string) string {
 	if kind == prose || kind == advice {
-		text = redact.Text(redact.QuotedValues(text))
+		text = redact.Text(elide.QuotedValues(text))
 	}
 	return cut(kind, text, maxText)
 }

@@ -1,4 +1,4 @@
-// Package redact removes secrets and the values of rows from text that comes from outside the process: errors of
+// Package redact removes secrets from text that comes from outside the process: errors of
 // servers and stores, replication status, and the output of commands. Apply it where such text
 // enters, before it is shortened. Controls and EscapeControls apply where it leaves for a terminal.
 //

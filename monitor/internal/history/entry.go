@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/internal/util/elide"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -48,12 +48,12 @@ func decode(stored string) (e entry, ok bool) {
 
 // removeValues cuts the errors of copies and flashbacks, which older releases have stored with the values that they quote.
 func removeValues(r *operation.Record) {
-	r.Detail = redact.QuotedValues(r.Detail)
+	r.Detail = elide.QuotedValues(r.Detail)
 	for i := range r.Warnings {
-		r.Warnings[i] = redact.QuotedValues(r.Warnings[i])
+		r.Warnings[i] = elide.QuotedValues(r.Warnings[i])
 	}
 	for i := range r.Steps {
-		r.Steps[i].Detail = redact.QuotedValues(r.Steps[i].Detail)
+		r.Steps[i].Detail = elide.QuotedValues(r.Steps[i].Detail)
 	}
 }
 

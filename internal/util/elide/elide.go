@@ -1,4 +1,8 @@
-package redact
+// Package elide removes the values of rows from the errors and statements of servers. Apply it where such text enters.
+//
+// Servers neither escape nor always close the quotes in a message, so a value cannot be found and deleted. The functions keep what
+// is known to be safe instead. Unlike package redact, they have no state, so the pure packages can use them.
+package elide
 
 import (
 	"fmt"
@@ -8,9 +12,6 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 )
-
-// This file removes the values of rows. Servers neither escape nor always close the quotes in a message, so a value cannot be
-// found and deleted. The functions keep what is known to be safe instead.
 
 // omission stands for a value, or for the rest of a text.
 const omission = "[...]"
