@@ -75,6 +75,9 @@ func (r *Router) bindRead(ctx context.Context, l Level, c call, user *conn) (bou
 			if cause != nil && ch.fall == fallNoReplica {
 				ch.fall = fallConnect
 			}
+			if ch.fall == fallNoReplica && !ch.asked {
+				cause = r.unseenMarks()
+			}
 			return bound{}, r.fallBack(l, ch, cause)
 		}
 		if user == nil && !ch.wait {

@@ -109,6 +109,12 @@
 //  4. Policy selects one replica (LeastOutstanding, Weighted, RoundRobin or Random), or your
 //     Picker does.
 //
+// A replica that is drained, in maintenance, damaged or being repaired gets no new reads after two
+// intervals at most, and loses its idle sessions. Maintenance and repairs also cut the other
+// sessions, after a second. [FromLocks] and a passive monitor need SELECT on the monitors' schema to
+// see all that. Without it no replica qualifies, not even while there is no primary. The first read
+// that is affected logs the GRANT through slog.Default, and [ErrNoReplica] repeats it.
+//
 // Sticky keeps the reads of a tracker on one replica, and Hedge repeats a slow read on a second
 // replica.
 //

@@ -83,6 +83,7 @@ func (r *Router) apply(v View) {
 		if n != next.last && next.servers[i].silent {
 			n.writes.cutOld() // a replaced primary that has frozen would never answer
 		}
+		n.leaveMarked(old.marksOf(n), next.servers[i].marks)
 		n.reads.prune()
 		n.writes.prune()
 		if next.draining {

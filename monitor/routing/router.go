@@ -39,6 +39,7 @@ type Router struct {
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 	scratch sync.Pool
+	advised sync.Map // see unseenMarks
 	sweeper *time.Timer
 
 	markSQL, unmarkSQL string

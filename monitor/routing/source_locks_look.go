@@ -24,7 +24,7 @@ func (s *locksSource) look(ctx context.Context, l *lockServers) []sighting {
 		if p.collect(); p.answer != nil {
 			continue
 		}
-		srv, answer := l.servers[i], make(chan sighting, 1)
+		srv, lastMarks, answer := l.servers[i], p.last.marks, make(chan sighting, 1)
 		p.answer = answer
 		l.asking.Go(func() {
 			sight, err := s.ask(ctx, srv, p.db)
@@ -32,6 +32,7 @@ func (s *locksSource) look(ctx context.Context, l *lockServers) []sighting {
 				s.cfg.OnError(srv.Name, err)
 			}
 			sight.server.DoneAt = Now()
+			sight.marks = s.readMarks(ctx, p.db, sight, lastMarks)
 			answer <- sight
 		})
 		if p.last.server.Evidence == topology.NotAsked {

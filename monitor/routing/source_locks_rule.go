@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/marks"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -21,6 +22,7 @@ type lockMemory struct {
 	majorityOfAll bool
 	servers       []LockServer
 	lag           topology.LagTracker
+	marks         marks.Memory
 	// offered is the server that was named last, at offeredAt.
 	offered   string
 	offeredAt time.Duration
@@ -85,6 +87,9 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 			v.Servers[i].Readable = readable(candidates[i].Problems.ForReaders(chosen))
 		}
 	}
+	for i := range seen {
+		v.Servers[i].heed(0, seen[i].verdict)
+	}
 	return v
 }
 
@@ -93,7 +98,7 @@ func (s sighting) asCandidate(lag topology.Lag) replica.Candidate {
 	if !s.server.Up() || s.server.ReadOnly != topology.Yes || s.server.SlavePos.IsEmpty() {
 		return replica.Candidate{Problems: replica.NotReplicating, Lag: lag}
 	}
-	return replica.Candidate{Problems: replica.FromLabels(s.labels()), Lag: lag, Applies: s.threads[sqlThread]}
+	return replica.Candidate{Problems: replica.FromLabels(s.labels()) | s.verdict.Problems, Lag: lag, Applies: s.threads[sqlThread]}
 }
 
 // labels are those that a monitor would give a server other than the primary, as far as the process list shows.

@@ -41,8 +41,8 @@ type Server struct {
 	// Address is host:port, or "unix:" and a path.
 	Address string
 	Site    string
-	// Readable is true for a replica that answers, replicates, and is neither in
-	// maintenance nor drained.
+	// Readable is true for a replica that answers, replicates, and is known to be
+	// neither in maintenance nor drained.
 	Readable bool
 	// Fresh is the instant before which everything that the primary committed is
 	// known to be on this replica; FreshKnown is false where nothing is known.
@@ -57,6 +57,9 @@ type Server struct {
 	silent bool
 	// offline is set if the server lets no application in.
 	offline bool
+	// marks are those that keep readers away. unseen is the advice for a replica that is not Readable only because they cannot be seen.
+	marks  replica.Problems
+	unseen string
 }
 
 // Source tells a router what is true of its cluster.
@@ -161,6 +164,7 @@ func (f *freshness) convert(v view.View, at time.Duration) View {
 		r := Server{Name: s.Name, Address: s.Address, Site: s.Site, ServerID: uint32(s.ServerID), Flavor: flavorOf(s.Flavor)}
 		problems := replica.FromLabels(s.State).ForReaders(s.LastResort)
 		r.Readable, r.offline = s.Evidence == topology.Answered.String() && readable(problems), problems.Has(replica.Offline)
+		r.heed(problems, view.FactsOfServer(&s).Marks)
 		r.silent = s.Evidence != topology.Answered.String() || millis(s.ProbeAgeMS) > 2*interval
 		// A position that cannot be read says nothing; the monitor has parsed it before.
 		r.Position, _ = gtid.ParsePosition(s.CurrentPos)

@@ -4,4 +4,6 @@
 // A server's labels give its [Problems], and a replica without problems is healthy. If neither the primary nor a healthy replica
 // can serve reads, [LastResort] chooses the replicas whose lag is within 10 s of the least. Each monitor decides this from its own
 // probes, and marks those servers in its view.
+//
+// A router without a daemon takes further problems from package marks.
 package replica

@@ -49,14 +49,31 @@ func (t Table) Create() []string {
 	}
 }
 
+const selectRows = "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age"
+
 // Select reads name, value, version, and age in microseconds of all rows but those with another cluster_id.
 func (t Table) Select() string {
-	query := "SELECT name, value, version, TIMESTAMPDIFF(MICROSECOND, at, UTC_TIMESTAMP(6)) AS age FROM " + t.String() +
-		" WHERE cluster=" + sqlquote.String(t.Cluster)
+	query := selectRows + " FROM " + t.String() + " WHERE cluster=" + sqlquote.String(t.Cluster)
 	if t.ID != "" {
 		query += " AND (LOCATE(" + sqlquote.String(idPrefix) + ", monitor)<>1 OR LOCATE(" + sqlquote.String(t.tag()) + ", monitor)=1)"
 	}
 	return query
+}
+
+// SelectMarks is Select for the rows of all clusters that keep readers away from a server, or that identify the server and its
+// cluster. It adds the columns cluster and monitor, and the given expressions.
+func (t Table) SelectMarks(expressions string) string {
+	return fmt.Sprintf("%s, cluster, monitor, %s FROM %s WHERE name IN ('%s','%s','%s','%s') OR name LIKE '%s%%' OR name LIKE '%s%%'",
+		selectRows, expressions, t, StampName, PrimaryName, SuspectsName, UnloggedName, OverridePrefix, RebuildPrefix)
+}
+
+// IDOf returns the cluster_id in a value of the column monitor; "" if there is none.
+func IDOf(monitor string) string {
+	tag, _, _ := strings.Cut(monitor, " ")
+	if id, ok := strings.CutPrefix(tag, idPrefix); ok {
+		return id
+	}
+	return ""
 }
 
 // Claim puts the cluster_id into the rows that were written without one.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
+	"github.com/lockstep-ha/lockstep/internal/base/marks"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -52,6 +53,8 @@ type ServerFacts struct {
 	Stalled bool
 	// Filter is the replication filter for which the server is drained.
 	Filter string
+	// Marks is what a passive monitor has read for its routers, beyond the labels.
+	Marks marks.Verdict
 	// StartedAt, SeenAt and EverSeen are those of the probe.
 	StartedAt, SeenAt time.Duration
 	EverSeen          bool

@@ -99,6 +99,7 @@ func (w *Watcher) show(
 ) {
 	w.lastTick = w.clock.Now()
 	v, primary := w.Builder.build(s, offer, began, observed)
+	w.addMarks(ctx, fleet, s, v)
 	w.actor.Complete(v, s, primary)
 	w.reports.exchange(ctx, fleet, s, v, w.actor.Report)
 	w.warnOfFallbacks()

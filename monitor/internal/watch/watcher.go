@@ -62,6 +62,7 @@ type Watcher struct {
 	elector  elector
 	drains   drains
 	reports  reports
+	marks    markReader
 	doubts   doubts
 	lastTick time.Duration
 	// fallbacks are those of the previous tick.
