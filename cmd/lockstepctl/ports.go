@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -57,10 +58,27 @@ func listPorts(p *page, v monitor.View) {
 	p.table([]string{"Server", "State", "Connections of all daemons", "Older daemons, not counted"}, servers)
 }
 
-// notDrained is the condition of wait drained.
-func (a *app) notDrained(v monitor.View, server string) string {
-	s := v.Servers[slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == server })]
-	switch {
+// untilDrained returns the condition of wait drained. No daemon can count the sessions of a Go router, so the routers get the
+// two intervals in which they follow a drain.
+func (a *app) untilDrained() func(monitor.View, string) string {
+	var markedAt time.Time
+	return func(v monitor.View, server string) string {
+		s := v.Servers[slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == server })]
+		if !replica.FromLabels(s.State).Has(replica.Drained | replica.Maintenance) {
+			markedAt = time.Time{}
+		} else if markedAt.IsZero() {
+			markedAt = time.Now()
+		}
+		if s.Drained() && time.Since(markedAt).Milliseconds() < 2*v.Monitor.Timing.IntervalMS {
+			return "Go programs may still read from " + server + ", because they take up to two intervals to follow"
+		}
+		return a.notDrained(v, s)
+	}
+}
+
+// notDrained says which connections of the daemons a server still has.
+func (a *app) notDrained(v monitor.View, s monitor.ServerView) string {
+	switch server := s.Name; {
 	case v.Ports == nil:
 		return tooOldForPorts
 	case s.Drained():
@@ -76,5 +94,5 @@ func (a *app) notDrained(v monitor.View, server string) string {
 		return fmt.Sprintf("%s is the primary and has %d connections, which the write port keeps: switch over", server, s.Connections)
 	}
 	return fmt.Sprintf("%d connections are busy or in a transaction; lockstepctl maintenance set %s ends them",
-		s.Connections, human.ShellWord(server))
+		s.Connections, human.ShellWord(s.Name))
 }

@@ -1,0 +1,26 @@
+package main
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestWaitDrainedLetsRoutersFollow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := monitor.View{Ports: []monitor.PortView{}, Servers: []monitor.ServerView{{Name: "s3", State: []string{topology.LabelReplica}}}}
+		v.Monitor.Timing.IntervalMS = 1000
+		missing := new(app).untilDrained()
+		require.Contains(t, missing(v, "s3"), "neither drained nor in maintenance")
+		time.Sleep(time.Minute)
+		v.Servers[0].State = append(v.Servers[0].State, topology.LabelDrained)
+		require.Contains(t, missing(v, "s3"), "Go programs")
+		time.Sleep(2 * time.Second)
+		require.Empty(t, missing(v, "s3"))
+	})
+}
