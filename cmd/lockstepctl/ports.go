@@ -83,7 +83,8 @@ func (a *app) notDrained(v monitor.View, s monitor.ServerView) string {
 		return tooOldForPorts
 	case s.Drained():
 		if len(s.Uncounted) > 0 {
-			_, _ = fmt.Fprintf(a.stderr, "lockstepctl: warning: older daemons may still have connections: %s\n", clean(strings.Join(s.Uncounted, ", ")))
+			_, _ = fmt.Fprintf(a.stderr, "lockstepctl: warning: older daemons may still have connections: %s\n",
+				clean(strings.Join(s.Uncounted, ", ")))
 		}
 		return ""
 	case !replica.FromLabels(s.State).Has(replica.Drained | replica.Maintenance):

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"maps"
-	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -35,7 +34,7 @@ var readers = map[string]func(*testing.T, *monitortest.Cluster, *monitor.Monitor
 	},
 	"daemon": func(t *testing.T, c *monitortest.Cluster, m *monitor.Monitor) *sql.DB {
 		daemon := httptest.NewTestServer(t, api.Handler(func() []*monitor.Monitor { return []*monitor.Monitor{m} }))
-		source, err := routing.FromURL(routing.URLConfig{URLs: []string{"http://127.0.0.1"}, Client: &http.Client{Transport: daemon.Client().Transport}})
+		source, err := routing.FromURL(routing.URLConfig{URLs: []string{"http://127.0.0.1"}, Client: daemon.Client()})
 		require.NoError(t, err)
 		return routed(t, c, source)
 	},

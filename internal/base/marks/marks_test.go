@@ -41,6 +41,7 @@ func judge(m *Memory, now time.Duration, sights ...Sight) []Verdict {
 func TestStoredMarks(t *testing.T) {
 	const m, d, r = replica.Maintenance, replica.Drained, replica.Rebuilding
 	s3 := set("server s3", maintenance, 2)
+	flashback := set("rebuild s3", `{"phase":"replacing"}`, 1)
 	otherName, otherID := s3, s3
 	otherName.cluster, otherName.at, otherID.id, otherID.at = "production", -time.Hour, "b", -time.Hour
 	knowing := stamped("s3", set("unlogged", `{"s3":["rows"]}`, 1))
@@ -52,7 +53,7 @@ func TestStoredMarks(t *testing.T) {
 		"by the stamp, from any copy":   {stamped("s2", s3), stamped("s3"), [2]replica.Problems{0, m}},
 		"a newer row lifts it":          {stamped("s2", set("server s3", "{}", 3)), stamped("s3", s3), [2]replica.Problems{}},
 		"a drain":                       {stamped("s2", set("server s2", `{"drain":true}`, 1)), stamped("s3"), [2]replica.Problems{d, 0}},
-		"a flashback":                   {stamped("s2", set("rebuild s3", `{"phase":"replacing"}`, 1)), stamped("s3"), [2]replica.Problems{0, r}},
+		"a flashback":                   {stamped("s2", flashback), stamped("s3"), [2]replica.Problems{0, r}},
 		"a finished rebuild":            {stamped("s2", set("rebuild s3", `{"phase":""}`, 1)), stamped("s3"), [2]replica.Problems{}},
 		"a suspect":                     {stamped("s2", set("suspects", `["s3"]`, 1)), stamped("s3"), [2]replica.Problems{0, d}},
 		"unlogged rows":                 {stamped("s2"), stamped("s3", set("unlogged", `{"s3":["rows"]}`, 1)), [2]replica.Problems{0, d}},

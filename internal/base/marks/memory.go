@@ -95,7 +95,8 @@ func problemsOf(maintenance, drain bool) (p replica.Problems) {
 // grantAdvice names the schema, because a GRANT on the table fails on a server that lacks the table, and stops its replication.
 func grantAdvice(schema, account string) string {
 	table := statetable.Table{Schema: schema}
-	return "the account may not read " + table.String() + "; run on the primary: GRANT SELECT ON " + table.QuotedSchema() + ".* TO " + account
+	grant := "GRANT SELECT ON " + table.QuotedSchema() + ".* TO " + account
+	return "the account may not read " + table.String() + "; run on the primary: " + grant
 }
 
 func tableAdvice(schema string) string {

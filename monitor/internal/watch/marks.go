@@ -82,7 +82,9 @@ func finish(ctx context.Context, x *executor.Executor, looks map[string]*marks.L
 			sv := &s.Servers[i]
 			if look := looks[sv.Name]; look != nil && !look.Done() {
 				way := min(sv.DoneAt-sv.SentAt, limit) // for a distant server
-				calls = append(calls, planning.Call{Server: sv.Name, SQL: look.Next(), Reads: true, Limit: s.Timing.Timeout, Patience: limit + way})
+				calls = append(calls, planning.Call{
+					Server: sv.Name, SQL: look.Next(), Reads: true, Limit: s.Timing.Timeout, Patience: limit + way,
+				})
 			}
 		}
 		if len(calls) == 0 {
