@@ -1,7 +1,6 @@
 package routing
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -11,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +22,7 @@ import (
 // URLConfig says how to follow a cluster through lockstepd.
 type URLConfig struct {
 	// URLs are the daemons, such as http://10.0.0.1:8990. One is used for as long as it
-	// names a primary; where none does, the one that reaches the most servers.
+	// answers promptly and names a primary; where none does, the one that reaches the most servers.
 	URLs []string
 	// Cluster is the name of the cluster; "main" when empty.
 	Cluster string
@@ -44,17 +44,19 @@ const (
 	minPoll            = 10 * time.Millisecond
 	defaultHTTPTimeout = 2 * time.Second
 	maxViewBytes       = 16 << 20
-	maxEventLine       = 64 << 10
-	// streamAgain is when a daemon without a stream is asked for one again.
-	streamAgain = time.Minute
+	// patienceParts divides the timeout into the time for which, at the least, only the daemon in use is asked.
+	patienceParts = 8
 )
 
 // httpSource polls lockstepd, and lets its stream of events hurry it.
 type httpSource struct {
 	cfg  URLConfig
 	wake broadcast
-	// at is the index of the URL in use.
-	at atomic.Int32
+	// at is the index of the URL in use, and moved is signalled when that changes.
+	at    atomic.Int32
+	moved broadcast
+	// took is the time that the last answer in use has taken. Only the goroutine of Watch uses it.
+	took time.Duration
 }
 
 // FromURL takes the view from lockstepd. A view is believed for as long as the
@@ -90,7 +92,7 @@ func FromURL(cfg URLConfig) (Source, error) {
 		return nil, fmt.Errorf("routing: Timeout is %v: it must be greater than zero", cfg.Timeout)
 	}
 	if cfg.Client == nil {
-		transport := &http.Transport{DialContext: dialer.Dial, MaxIdleConnsPerHost: 2, IdleConnTimeout: time.Minute}
+		transport := &http.Transport{DialContext: dialer.Dial, TLSHandshakeTimeout: time.Minute, IdleConnTimeout: time.Minute}
 		cfg.Client = &http.Client{Transport: transport}
 	}
 	if cfg.OnError == nil {
@@ -104,15 +106,12 @@ func (s *httpSource) Hurry() { s.wake.signal() }
 
 // Watch implements Source.
 func (s *httpSource) Watch(ctx context.Context, publish func(View)) {
-	streamed := make(chan struct{})
-	go func() {
-		defer close(streamed)
-		s.stream(ctx)
-	}()
-	defer func() { <-streamed }()
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	requests.Go(func() { s.stream(ctx) })
 	var memory freshness
 	each(ctx, &s.wake, func() time.Duration {
-		v, ok := s.ask(ctx, &memory)
+		v, ok := s.ask(ctx, &requests, &memory)
 		if ok {
 			publish(v)
 		}
@@ -127,44 +126,92 @@ func (s *httpSource) Watch(ctx context.Context, publish func(View)) {
 	})
 }
 
-// ask gets the view from the daemon in use, or from the next that knows the primary. One that is
+// daemonAnswer is what a daemon has said to a request that was sent at an instant.
+type daemonAnswer struct {
+	daemon   int
+	at, took time.Duration
+	view     view.View
+	err      error
+}
+
+// usable reports whether statements can be sent to a primary by this answer.
+func (a *daemonAnswer) usable() bool {
+	return a.view.Primary != nil && (a.view.ReadLeaseMS == nil || *a.view.ReadLeaseMS > 0)
+}
+
+// ask gets the view from the daemon in use, or from another that knows the primary. One that is
 // cut off from the servers answers all the same.
-func (s *httpSource) ask(ctx context.Context, memory *freshness) (View, bool) {
-	first := int(s.at.Load())
-	var best struct {
-		view view.View
-		at   time.Duration
-		url  int
-	}
-	best.url = -1
-	for i := range s.cfg.URLs {
-		k := (first + i) % len(s.cfg.URLs)
-		at := Now()
-		v, err := s.get(ctx, s.cfg.URLs[k])
-		if err == nil {
-			if memory.blank(v) {
-				s.cfg.OnError(fmt.Errorf("%s: %s", s.cfg.URLs[k], v.Reason))
-				continue
-			}
-			usable := v.Primary != nil && (v.ReadLeaseMS == nil || *v.ReadLeaseMS > 0)
-			if usable || best.url < 0 || knowsMore(v, best.view) {
-				best.view, best.at, best.url = v, at, k
-			}
-			if usable {
-				break
-			}
-			continue
-		}
-		if ctx.Err() != nil {
-			return View{}, false
-		}
-		s.cfg.OnError(err)
-	}
-	if best.url < 0 {
+func (s *httpSource) ask(ctx context.Context, requests *sync.WaitGroup, memory *freshness) (View, bool) {
+	best := s.gather(ctx, requests, memory)
+	if best == nil {
 		return View{}, false
 	}
-	s.at.Store(int32(best.url))
+	if int(s.at.Swap(int32(best.daemon))) != best.daemon { //nolint:gosec // an index of the URLs
+		s.moved.signal()
+	}
+	s.took = best.took
 	return memory.convert(best.view, best.at), true
+}
+
+// gather returns the first usable answer, or the best when every daemon has answered or failed. It asks the other daemons only
+// if the one in use is slow or has no such answer. The primary's host often has a daemon, and both vanish together, so the
+// others are asked again while one is silent.
+func (s *httpSource) gather(ctx context.Context, requests *sync.WaitGroup, memory *freshness) *daemonAnswer {
+	wanted, enough := context.WithCancel(ctx)
+	defer enough()
+	inUse, answers := int(s.at.Load()), make(chan daemonAnswer)
+	requests.Go(func() { s.keepAsking(ctx, wanted, inUse, answers) })
+	askOthers := sync.OnceFunc(func() {
+		for daemon := range s.cfg.URLs {
+			if daemon != inUse {
+				requests.Go(func() { s.keepAsking(ctx, wanted, daemon, answers) })
+			}
+		}
+	})
+	// Asking all daemons whenever they are overloaded would add to the load.
+	impatient := time.After(max(s.cfg.Timeout/patienceParts, 2*s.took))
+	heard := map[int]*daemonAnswer{}
+	for len(heard) < len(s.cfg.URLs) {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-impatient:
+		case a := <-answers:
+			if a.err == nil && memory.blank(a.view) {
+				a.err = fmt.Errorf("the daemon of URL %d: %s", a.daemon+1, a.view.Reason)
+			}
+			if a.err == nil && a.usable() {
+				return &a
+			}
+			if a.err != nil && heard[a.daemon] == nil && ctx.Err() == nil {
+				s.cfg.OnError(a.err)
+			}
+			heard[a.daemon] = &a
+		}
+		askOthers()
+	}
+	var best *daemonAnswer
+	for i := range s.cfg.URLs {
+		if a := heard[(inUse+i)%len(s.cfg.URLs)]; a.err == nil && (best == nil || knowsMore(a.view, best.view)) {
+			best = a
+		}
+	}
+	return best
+}
+
+// keepAsking sends the answers of one daemon while they are wanted. The last request may finish, because cancelling would close
+// its connection, and a daemon that is slow under load would get a TLS handshake with each request.
+func (s *httpSource) keepAsking(ctx, wanted context.Context, daemon int, answers chan<- daemonAnswer) {
+	each(wanted, &s.wake, func() time.Duration {
+		a := daemonAnswer{daemon: daemon, at: Now()}
+		a.view, a.err = s.get(ctx, s.cfg.URLs[daemon])
+		a.took = Now() - a.at
+		select {
+		case answers <- a:
+		case <-wanted.Done():
+		}
+		return s.cfg.Poll
+	})
 }
 
 // knowsMore compares two views by which no statement can be sent to a primary.
@@ -192,11 +239,11 @@ func (s *httpSource) path(base string) string {
 func (s *httpSource) get(ctx context.Context, base string) (v view.View, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	where := s.path(base)
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, where, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.path(base), nil)
 	if err != nil {
 		return v, err
 	}
+	where := req.URL.Redacted()
 	res, err := s.cfg.Client.Do(req)
 	if err != nil {
 		return v, err
@@ -219,50 +266,3 @@ func (s *httpSource) get(ctx context.Context, base string) (v view.View, err err
 	}
 	return v, nil
 }
-
-// stream follows the events of the daemon in use, and hurries the poll at each.
-func (s *httpSource) stream(ctx context.Context) {
-	for ctx.Err() == nil {
-		pause := s.cfg.Poll
-		if supported := s.follow(ctx, s.cfg.URLs[s.at.Load()]); !supported {
-			pause = streamAgain
-		}
-		t := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-		case <-t.C:
-		}
-		t.Stop()
-	}
-}
-
-// follow reads one stream to its end; it returns false where there is none.
-func (s *httpSource) follow(ctx context.Context, base string) bool {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.path(base)+"/events", nil)
-	if err != nil {
-		return false
-	}
-	req.Header.Set("Accept", "text/event-stream")
-	res, err := s.cfg.Client.Do(req)
-	if err != nil {
-		return true // the poll says what is wrong
-	}
-	defer func() { _ = res.Body.Close() }()
-	if res.StatusCode != http.StatusOK || !strings.HasPrefix(res.Header.Get("Content-Type"), "text/event-stream") {
-		return res.StatusCode >= http.StatusInternalServerError
-	}
-	lines := bufio.NewReaderSize(res.Body, maxEventLine)
-	for {
-		line, err := lines.ReadSlice('\n')
-		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
-			return true
-		}
-		if strings.HasPrefix(string(line[:min(len(line), len(eventMark))]), eventMark) {
-			s.Hurry()
-		}
-	}
-}
-
-// eventMark begins the line that names an event, which comes before or after its
-// data: a view is asked for when it is seen, whatever it holds.
-const eventMark = "event: view"
