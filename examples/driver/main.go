@@ -10,7 +10,8 @@ import (
 )
 
 func main() {
-	db, err := sql.Open("lockstep", "app:secret@tcp(db1:3306,db2:3306,db3:3306)/shop")
+	db, err := sql.Open("lockstep", "app:secret@/shop?lockstepURL=https://db1:8990,https://db2:8990,https://db3:8990"+
+		"&lockstepCA=ca.pem&lockstepTokenFile=read.token")
 	if err != nil {
 		log.Fatal(err)
 	}

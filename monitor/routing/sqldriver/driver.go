@@ -3,10 +3,12 @@
 //
 //	import _ "github.com/lockstep-ha/lockstep/monitor/routing/sqldriver"
 //
-//	db, err := sql.Open("lockstep", "app:secret@tcp(db1:3306,db2:3306,db3:3306)/shop")
+//	db, err := sql.Open("lockstep", "app:secret@/shop?lockstepURL=https://db1:8990,https://db2:8990,https://db3:8990"+
+//		"&lockstepCA=ca.pem&lockstepTokenFile=read.token")
 //	db.SetMaxIdleConns(20) // your usual concurrency; with the default of 2, each burst logs in again
 //
-// The DSN is that of go-sql-driver/mysql with a list of servers. docs/connect/go.md describes its
+// The DSN is that of go-sql-driver/mysql, with the daemons in place of an address. A program without daemons
+// lists the servers instead, as in tcp(db1:3306,db2:3306,db3:3306). docs/connect/go.md describes both forms and the
 // additional parameters, such as lockstepSingle=true for a server without Lockstep, and
 // docs/connect/go-driver.md the pool limits, wrappers and registered networks. Each sql.Open starts a
 // [routing.Router], and closing the handle stops it.
@@ -46,7 +48,7 @@ func (lockstepDriver) OpenConnector(dsn string) (driver.Connector, error) {
 // emptyConnector lets a wrapper get the driver with sql.Open("lockstep", "").
 type emptyConnector struct{}
 
-var errEmptyDSN = errors.New("lockstep: the DSN is empty: write user:password@tcp(db1:3306,db2:3306,db3:3306)/database")
+var errEmptyDSN = errors.New("lockstep: the DSN is empty: write user:password@/database?lockstepURL=http://127.0.0.1:8990")
 
 // Connect implements driver.Connector.
 func (emptyConnector) Connect(context.Context) (driver.Conn, error) { return nil, errEmptyDSN }

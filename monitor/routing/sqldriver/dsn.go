@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,7 +33,7 @@ type settings struct {
 	level   routing.Level
 	monitor watch.Config
 	daemon  routing.URLConfig
-	token   string
+	access  access
 	single  bool
 	// network is set if the monitor must use a registered network.
 	network *network
@@ -50,7 +51,9 @@ var parameters = map[string]func(s *settings, value string) error{
 	"lockstepSingle":     (*settings).setSingle,
 	"lockstepURL":        func(s *settings, v string) error { s.daemon.URLs = strings.Split(v, ","); return nil },
 	"lockstepCluster":    func(s *settings, v string) error { s.daemon.Cluster = v; return nil },
-	"lockstepToken":      func(s *settings, v string) error { s.token = v; return nil },
+	"lockstepToken":      func(s *settings, v string) error { s.access.token = v; return nil },
+	"lockstepTokenFile":  func(s *settings, v string) error { s.access.tokenFile = v; return nil },
+	"lockstepCA":         func(s *settings, v string) error { s.access.caFile = v; return nil },
 }
 
 func parseLevel(text string) (routing.Level, error) {
@@ -88,20 +91,33 @@ func (s *settings) setSingle(text string) (err error) {
 	return nil
 }
 
+// upToURL matches the parameters of a DSN from their beginning up to lockstepURL.
+var upToURL = regexp.MustCompile(`\?([^?]*&)?lockstepURL=`)
+
+// escapeSlashes lets the parameters of a DSN with lockstepURL have URLs and paths as people type them. go-sql-driver
+// takes the last slash for the beginning of the database's name.
+func escapeSlashes(text string) string {
+	at := upToURL.FindStringIndex(text)
+	if at == nil {
+		return text
+	}
+	return text[:at[0]] + strings.ReplaceAll(text[at[0]:], "/", "%2F")
+}
+
 // checkSecrets refuses the mistakes that would make a URL or the token a part of another value, which errors of
 // the servers and of HTTP then repeat.
 func checkSecrets(text string) error {
 	if _, query, _ := strings.Cut(text, "lockstepURL="); strings.Contains(query, "/") {
-		return errors.New("write each / in lockstepURL and the other parameters as %2F, for example lockstepURL=http:%2F%2F10.0.0.1:8990")
+		return errors.New("write ? before the first parameter and & before the others, as in /shop?lockstepURL=https://db1:8990")
 	}
 	mentions := strings.Count(strings.ToLower(text), "locksteptoken")
 	for _, parameter := range dsn.Parameters(text) {
-		if strings.HasPrefix(parameter, "lockstepToken=") {
+		if strings.HasPrefix(parameter, "lockstepToken=") || strings.HasPrefix(parameter, "lockstepTokenFile=") {
 			mentions--
 		}
 	}
 	if mentions > 0 {
-		return errors.New("write the token as &lockstepToken=TOKEN, with each / as %2F")
+		return errors.New("write the token as &lockstepTokenFile=PATH or &lockstepToken=TOKEN, in a DSN with lockstepURL")
 	}
 	return nil
 }
@@ -111,6 +127,7 @@ func parseDSN(text string) (settings, error) {
 	if err := dialer.CheckDriver(); err != nil { // or a registered network would pass for a typing error
 		return settings{}, err
 	}
+	text = escapeSlashes(text)
 	if err := checkSecrets(text); err != nil {
 		return settings{}, err
 	}
@@ -152,8 +169,8 @@ func (s *settings) settle(cfg *mysql.Config) error {
 		return errors.New("with lockstepURL the daemons' max_catch_up applies: remove lockstepMaxCatchUp")
 	case len(s.daemon.URLs) > 0:
 		return nil
-	case s.daemon.Cluster != "" || s.token != "":
-		return errors.New("lockstepCluster and lockstepToken need lockstepURL")
+	case s.daemon.Cluster != "" || s.access != access{}:
+		return errors.New("lockstepCluster, lockstepCA, lockstepTokenFile and lockstepToken need lockstepURL")
 	case cfg.Net != "tcp" && cfg.Net != "unix" && dialer.Registered(cfg.Net) == nil:
 		return errNetwork
 	case s.single && strings.Contains(cfg.Addr, ","):
@@ -163,7 +180,7 @@ func (s *settings) settle(cfg *mysql.Config) error {
 	case s.router.NoLockCheck:
 		return errors.New("with quorum none the servers do not show the primary: set lockstepURL")
 	case cfg.Net == "unix" || !strings.Contains(cfg.Addr, ","):
-		return errors.New("list all servers of the cluster, as in tcp(db1:3306,db2:3306,db3:3306), or set lockstepURL; " +
+		return errors.New("set lockstepURL, or list all servers of the cluster, as in tcp(db1:3306,db2:3306,db3:3306); " +
 			"for one server without Lockstep, set lockstepSingle=true")
 	}
 	return s.addServers(cfg)

@@ -23,6 +23,18 @@ func TestDSNFromAFile(t *testing.T) {
 	require.ErrorContains(t, err, "not of the form")
 }
 
+func TestDSNWithURLsNeedsNoEscapes(t *testing.T) {
+	for _, password := range []string{"pw", "p/w", "p?w/", "p?a=b&/@w"} {
+		s, err := parseDSN("app:" + password + "@/shop?loc=Etc/UTC&lockstepCA=/etc/ca.pem&lockstepURL=https://a:1,https:%2F%2F[::1]:2/" +
+			"&lockstepTokenFile=../read.token")
+		require.NoError(t, err, password)
+		require.Equal(t, []string{"https://a:1", "https://[::1]:2/"}, s.daemon.URLs)
+		require.Equal(t, access{tokenFile: "../read.token", caFile: "/etc/ca.pem"}, s.access)
+		cfg := s.router.Config
+		require.Equal(t, []string{"app", password, "shop", "Etc/UTC"}, []string{cfg.User, cfg.Passwd, cfg.DBName, cfg.Loc.String()})
+	}
+}
+
 func TestMaxCatchUpInTheDSN(t *testing.T) {
 	s, err := parseDSN("app@tcp(a,b)/shop?lockstepMaxCatchUp=3s")
 	require.NoError(t, err)
@@ -45,6 +57,8 @@ func TestMistypedDSNKeepsItsSecrets(t *testing.T) {
 			"app:" + secret + "@tcp(a,b)",
 			"app@/shop?lockstepHold=5s&lockstepToken=" + secret + "&lockstepURL=http:%2F%2Fa",
 			"app@/shop?lockstepURL=http:%2F%2Fa&timeout=1s&lockstepToken=" + secret,
+			"app:" + secret + "@/shop?lockstepURL=https://a,https://b&lockstepCA=/no/ca.pem&lockstepToken=" + secret,
+			"app:" + secret + "@/shop?lockstepURL=https://a&lockstepTokenFile=" + secret,
 		} {
 			for i, c := range text {
 				if !strings.ContainsRune(separators, c) {

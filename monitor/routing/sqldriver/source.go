@@ -22,7 +22,7 @@ import (
 
 func (s settings) source(start *startup) (routing.Source, error) {
 	if len(s.daemon.URLs) > 0 {
-		return newDaemonSource(s.daemon, s.token, start)
+		return newDaemonSource(s.daemon, s.access, start)
 	}
 	if s.single {
 		return newSingleSource(s.router.Config, start)

@@ -2,12 +2,11 @@ package sqldriver
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
-	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -21,24 +20,33 @@ type daemonSource struct {
 	failures []error
 }
 
-func newDaemonSource(cfg routing.URLConfig, token string, start *startup) (routing.Source, error) {
-	s := &daemonSource{start: start, urls: len(cfg.URLs)}
-	s.client = &http.Client{
-		Transport: bearer{&http.Transport{DialContext: dialer.Dial, IdleConnTimeout: time.Minute}, token},
-		// The token must not follow a redirect.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+func newDaemonSource(cfg routing.URLConfig, a access, start *startup) (routing.Source, error) {
+	client, err := a.client(cfg.URLs)
+	if err != nil {
+		return nil, err
 	}
-	cfg.Client, cfg.OnError = s.client, s.failed
-	var err error
+	s := &daemonSource{start: start, client: client, urls: len(cfg.URLs)}
+	cfg.Client, cfg.OnError = client, s.failed
 	s.Source, err = routing.FromURL(cfg)
 	return s, err
 }
 
 func (s *daemonSource) failed(err error) {
 	if s.failures = append(s.failures, err); len(s.failures) == s.urls {
-		s.start.report(fmt.Errorf("%w; check lockstepURL, lockstepCluster and lockstepToken", errors.Join(s.failures...)))
+		failures := errors.Join(s.failures...)
+		s.start.report(fmt.Errorf("%w; %s", failures, remedyFor(failures)))
 		s.failures = nil
 	}
+}
+
+func remedyFor(failures error) string {
+	switch _, untrusted := errors.AsType[x509.UnknownAuthorityError](failures); {
+	case untrusted:
+		return "set lockstepCA to the file of the daemons' certificate authority, which lockstepctl init names ca.pem"
+	case errors.Is(failures, http.ErrSchemeMismatch):
+		return "write http:// in lockstepURL, or give the daemons a certificate"
+	}
+	return "check lockstepURL, lockstepCluster, and lockstepTokenFile or lockstepToken"
 }
 
 // Watch implements routing.Source.
@@ -57,19 +65,4 @@ func (s *daemonSource) Hurry() {
 	if h, ok := s.Source.(routing.Hurrier); ok {
 		h.Hurry()
 	}
-}
-
-// bearer adds a token, if there is one, to each request.
-type bearer struct {
-	*http.Transport
-	token string
-}
-
-// RoundTrip implements http.RoundTripper.
-func (b bearer) RoundTrip(r *http.Request) (*http.Response, error) {
-	if b.token != "" {
-		r = r.Clone(r.Context())
-		r.Header.Set("Authorization", "Bearer "+b.token)
-	}
-	return b.Transport.RoundTrip(r)
 }
