@@ -50,6 +50,7 @@ func TestDriverFollowsThePrimary(t *testing.T) {
 	require.NoError(t, open(testdb.AppPassword, trusting+"&lockstepHold=0").PingContext(t.Context()),
 		"the first statement waits for the start")
 
+	c.Primary().MustExec(t, "GRANT SELECT ON lockstep.* TO "+testdb.AppUser)
 	reading := open(testdb.AppPassword, fmt.Sprintf("%s&lockstepRead=any&lockstepInterval=%v&lockstepTimeout=%v", trusting, fastInterval, fastTimeout))
 	require.Eventually(t, func() bool {
 		var id int
