@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/app/forward"
+	"github.com/lockstep-ha/lockstep/internal/base/commits"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
@@ -49,7 +49,7 @@ func TestWhatEndsASemiSyncWait(t *testing.T) {
 		set, replica = "SET GLOBAL rpl_semi_sync_source_", "replica"
 	}
 	reader, _ := countedReader(t, s)
-	read := func(t *testing.T) forward.Commits {
+	read := func(t *testing.T) commits.Status {
 		c, err := reader.Read(t.Context())
 		require.NoError(t, err)
 		return c

@@ -157,8 +157,7 @@ func (l *life) awaitClients(since time.Time) {
 	}
 }
 
-// suspendDirectWrites is for a shutdown of the primary, which can confirm commits that no replica has.
-// Only the write port withholds those replies: see "Killed commits" in docs/reference/guarantees.md.
+// suspendDirectWrites stops the writes of the driver and the router.
 func (l *life) suspendDirectWrites() (resume func()) {
 	l.clients.directWrites.Lock()
 	return l.clients.directWrites.Unlock

@@ -28,7 +28,6 @@ func (l *life) crash() {
 // shutDown leads to a failover that has to wait for the relay log.
 func (l *life) shutDown() {
 	l.index.writer.Stop() // no flashback can undo a write to MyISAM that the shutdown has left unconfirmed
-	defer l.suspendDirectWrites()()
 	old, release := l.primary, l.blockAppliers(l.replicas()...)
 	require.NoError(l.t, old.Stop(l.t.Context()))
 	l.awaitAgreement(running(operation.Failover))

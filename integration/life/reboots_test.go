@@ -78,6 +78,8 @@ func (l *life) rebootReplica() {
 // rebootAll leaves the primary's hook no successor that stays. The cluster must return without help.
 func (l *life) rebootAll() {
 	l.index.writer.Stop() // as in shutDown
+	// The replicas stop in the same moment, so MySQL can confirm a quick commit that none of them has. Only the write port
+	// checks quick commits: see "Killed commits" in docs/reference/guarantees.md.
 	defer l.suspendDirectWrites()()
 	hosts := make([]host, len(l.members()))
 	for i, s := range shuffled(l.random, l.members()) {

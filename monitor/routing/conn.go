@@ -80,7 +80,7 @@ type conn struct {
 	last *pool
 	// used counts statements on real.
 	used int
-	// forgottenOn is the primary on which a switchover interrupted the conn, and forgotten what its session no longer knows.
+	// forgottenOn is the primary on which a switchover or a check interrupted the conn, and forgotten what its session no longer knows.
 	forgottenOn *Node
 	forgotten   statement.Memory
 	// attempts counts failed attempts at the first statement, hold how long it may wait.
@@ -94,6 +94,8 @@ type conn struct {
 	begunAt time.Duration
 	// wrote are the trackers of statements in the transaction.
 	wrote []*Tracker
+	// changedRows is set if the transaction has certainly written.
+	changedRows bool
 }
 
 var _ session = (*conn)(nil)
@@ -425,11 +427,12 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 		if err != nil {
 			return nil, err
 		}
+		m := c.watch(query, info)
 		rows, err := rc.QueryContext(ctx, query, args)
 		if err == nil {
-			c.settled()
-			return c.wrap(ctx, rows, info), nil
+			return c.queried(ctx, m, rows, info)
 		}
+		m.failed()
 		if again, err := c.failed(ctx, err, query); !again {
 			return nil, err
 		}
@@ -446,13 +449,12 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 		if err != nil {
 			return nil, err
 		}
+		m := c.watch(query, info)
 		res, err := rc.ExecContext(ctx, query, args)
 		if err == nil {
-			c.settled()
-			c.inserted(res)
-			c.wroteWith(ctx)
-			return res, nil
+			return c.executed(ctx, &m, res)
 		}
+		m.failed()
 		if again, err := c.failed(ctx, err, query); !again {
 			return nil, err
 		}
@@ -472,12 +474,22 @@ func (c *conn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, e
 		if err != nil {
 			return nil, err
 		}
+		var m commit
+		if inTransaction(rc.session) {
+			m = c.watchCommit() // BEGIN commits what a statement or autocommit=0 has begun
+		}
 		t, err := rc.BeginTx(ctx, opts)
 		if err == nil {
 			c.settled()
-			c.tx, c.wrote, c.begunAt = true, nil, Now()
+			if err := m.confirm(ctx, false, ownSession, spareSession); err != nil {
+				rc.cut() // ends the new transaction without waiting for the server
+				_ = t.Rollback()
+				return nil, err
+			}
+			c.tx, c.wrote, c.changedRows, c.begunAt = true, nil, false, Now()
 			return &tx{c: c, ctx: ctx, real: t, reads: opts.ReadOnly}, nil
 		}
+		m.failed()
 		if again, err := c.failed(ctx, err, harmless); !again {
 			return nil, err
 		}

@@ -25,7 +25,8 @@ var (
 	// again on a new connection, unless the error is ErrOutcomeUnknown too.
 	ErrPrimaryChanged = errors.New("the primary has changed or was lost")
 	// ErrOutcomeUnknown reports that a commit, or a statement outside a transaction,
-	// was sent and not answered: it may have been carried out or not, and may still commit.
+	// was sent and not answered: it may have been carried out or not, and may still commit. It also
+	// reports a commit that the primary has confirmed although no replica may have it, so that a failover can lose it.
 	// A read that does not find the write proves nothing; see RetryUnknown for how to repeat it.
 	ErrOutcomeUnknown = errors.New("the outcome is unknown, and the write may still commit; " +
 		"repeat it only under a unique key that was chosen before the first attempt")
@@ -81,7 +82,8 @@ func (e *changedError) Unwrap() error {
 	return e.err
 }
 
-// openError is an error of a statement that was sent, and that the caller's context or timeout ended.
+// openError is an error of a statement that was sent, and that the caller's context or timeout ended, or whose
+// confirmation is in doubt.
 type openError struct{ err error }
 
 func (e *openError) Error() string { return e.err.Error() + ": " + ErrOutcomeUnknown.Error() }
@@ -172,6 +174,12 @@ func asRefusal(err error) error {
 		return refusal
 	}
 	return err
+}
+
+// tooManyConnections reports whether a limit of the server or of the account has refused a login.
+func tooManyConnections(err error) bool {
+	code := codeOf(err)
+	return code == sqlcode.ConCount || code == sqlcode.TooManyUserConnections || code == sqlcode.UserLimitReached
 }
 
 // codeOf returns the server's error code, 0 where there is none.

@@ -32,6 +32,8 @@ type Node struct {
 	reads  pool
 	writes pool
 	db     func() *sql.DB
+	// checker finds out whether a replica has what the server has confirmed.
+	checker *commitChecker
 
 	out    atomic.Int64
 	flavor atomic.Uint32
@@ -100,7 +102,7 @@ func (r *Router) newNode(s Server, key string) (*Node, error) {
 	if _, err = r.connect(s.Name, cfg); err != nil {
 		return nil, fmt.Errorf("server %s: %w", s.Name, err)
 	}
-	n.config = cfg
+	n.config, n.checker = cfg, newCommitChecker(n)
 	n.reads = pool{node: n}
 	n.writes = pool{node: n, write: true}
 	n.db = r.sharedHandle(connector{r: r, level: Any, pin: n})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/base/commits"
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
@@ -36,6 +37,8 @@ type Router struct {
 	viewed   atomic.Int64 // when the last view came
 	// connect makes the driver's connector of a server; tests replace it.
 	connect func(name string, cfg *mysql.Config) (driver.Connector, error)
+	// open ends with Close.
+	open    context.Context
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 	scratch sync.Pool
@@ -70,6 +73,8 @@ type state struct {
 	// draining is true while a switchover holds new writes, which it has done since heldSince.
 	draining  bool
 	heldSince time.Duration
+	// replication is that of the view.
+	replication commits.Replication
 	// last is the primary that was known last; there may be none now.
 	last     *Node
 	readable uint64
@@ -115,7 +120,8 @@ func Open(source Source, o Options) (*Router, error) {
 		return nil, fmt.Errorf("routing: %w", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &Router{opts: opts, base: base, source: source, cancel: cancel, nodes: map[string]*Node{}, changes: make(chan struct{}, 1), first: make(chan struct{})}
+	r := &Router{opts: opts, base: base, source: source, open: ctx, cancel: cancel, nodes: map[string]*Node{}}
+	r.changes, r.first = make(chan struct{}, 1), make(chan struct{})
 	r.connect = func(_ string, cfg *mysql.Config) (driver.Connector, error) { return dialer.NewConnector(cfg) }
 	r.checkSQL = checkStatement(names, !opts.NoLockCheck)
 	r.markSQL, r.unmarkSQL = "DO "+presence.MarkRouter(names.Marker), "DO "+presence.UnmarkRouter(names.Marker)
@@ -151,6 +157,7 @@ func (r *Router) Close() error {
 	for _, n := range nodes {
 		n.reads.revoke(true)
 		n.writes.revoke(true)
+		n.checker.closeSpare(context.Background())
 	}
 	var errs []error
 	for _, db := range handles {

@@ -61,6 +61,7 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 		if lease.Limited {
 			v.readLeaseEnd = max(lease.Until, 1)
 		}
+		v.replication = replicationOf(seen, at)
 		m.offered, m.offeredAt = s.server.Name, now
 		m.primarySeen, m.everSeen = s.server.SentAt, true
 		m.lag.Observe(&s.server, m.timing.Interval)

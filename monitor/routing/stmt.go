@@ -3,8 +3,6 @@ package routing
 import (
 	"context"
 	"database/sql/driver"
-	"io"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -113,13 +111,12 @@ func (s *stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (drive
 		if err != nil {
 			return nil, err
 		}
+		m := s.c.watch(s.query, s.info)
 		res, err := p.ExecContext(ctx, args)
 		if err == nil {
-			s.c.settled()
-			s.c.inserted(res)
-			s.c.wroteWith(ctx)
-			return res, nil
+			return s.c.executed(ctx, &m, res)
 		}
+		m.failed()
 		if again, err := s.c.failed(ctx, err, s.query); !again {
 			return nil, err
 		}
@@ -135,11 +132,12 @@ func (s *stmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driv
 		if err != nil {
 			return nil, err
 		}
+		m := s.c.watch(s.query, s.info)
 		rows, err := p.QueryContext(ctx, args)
 		if err == nil {
-			s.c.settled()
-			return s.c.wrap(ctx, rows, s.info), nil
+			return s.c.queried(ctx, m, rows, s.info)
 		}
+		m.failed()
 		if again, err := s.c.failed(ctx, err, s.query); !again {
 			return nil, err
 		}
@@ -171,6 +169,7 @@ func (t *tx) Commit() error {
 	t.c.enter()
 	defer t.c.leave()
 	c := t.c
+	defer func() { c.wrote = nil }()
 	if !c.real.pool.write {
 		_, err := t.end(t.real.Commit)
 		c.tx = false
@@ -187,22 +186,23 @@ func (t *tx) Commit() error {
 		c.tx = false
 		return &changedError{server: c.real.node().name, why: "the transaction was not committed: the connection was lost before COMMIT was sent"}
 	}
+	var m commit
+	if !t.reads {
+		m = c.watchCommit()
+	}
 	late, err := t.end(t.real.Commit)
 	c.tx = false
 	if err == nil {
-		if !t.reads {
+		if err = m.confirm(t.ctx, c.changedRows, ownSession, spareSession); err == nil && !t.reads {
 			c.note(t.ctx, append(c.wrote, callOf(t.ctx).tracker)...)
 		}
-		return nil
+		return err
 	}
+	m.failed()
 	f := classify(err)
 	unknown := f == failLost && !t.reads
 	if unknown {
-		for _, w := range append(c.wrote, callOf(t.ctx).tracker) {
-			if w != nil {
-				w.lost()
-			}
-		}
+		c.mayHaveWritten(t.ctx)
 	}
 	if f == failNone {
 		return err
@@ -251,108 +251,13 @@ func (t *tx) end(call func() error) (late bool, err error) {
 func (t *tx) Rollback() error {
 	t.c.enter()
 	defer t.c.leave()
-	t.c.tx = false
+	t.c.tx, t.c.wrote = false, nil
 	if rc := t.c.real; rc.pool.write && t.c.r.admits(rc) != "" {
 		rc.cut() // it may hang, and rolls back when the connection ends
 	}
 	_, err := t.end(t.real.Rollback)
 	if classify(err) != failNone && t.c.real.pool.write {
 		return &changedError{server: t.c.real.node().name, why: "the transaction was rolled back because the connection was lost: " + err.Error(), err: err}
-	}
-	return err
-}
-
-// fullRows is what the driver's rows can do.
-type fullRows interface {
-	driver.RowsColumnScanner
-	driver.RowsNextResultSet
-	driver.RowsColumnTypeDatabaseTypeName
-	driver.RowsColumnTypeNullable
-	driver.RowsColumnTypePrecisionScale
-	driver.RowsColumnTypeScanType
-}
-
-// wrap makes errors of rows that are still to be read from the primary tell that it
-// was lost.
-func (c *conn) wrap(ctx context.Context, rows driver.Rows, info statement.Info) driver.Rows {
-	if full, ok := rows.(fullRows); ok && c.real.pool.write {
-		w := &primaryRows{fullRows: full, c: c, commits: !c.tx && info.Needs == statement.Primary}
-		if c.writes() || c.tx || info.Needs == statement.Primary {
-			w.ctx = ctx
-		}
-		c.reading = w
-		return w
-	}
-	return rows
-}
-
-// primaryRows are rows from the primary.
-type primaryRows struct {
-	fullRows
-	c *conn
-	// ctx is set where the statement may have been a write.
-	ctx context.Context
-	// commits is set if the statement may commit something, so that an error leaves its outcome unknown.
-	commits bool
-}
-
-// Close implements driver.Rows.
-func (r *primaryRows) Close() error {
-	r.c.enter()
-	defer r.c.leave()
-	if r.c.reading == r {
-		r.c.reading = nil
-	}
-	err := r.judge(r.fullRows.Close())
-	if ctx := r.ctx; ctx != nil && err == nil && r.c.real != nil {
-		r.ctx = nil
-		r.c.wroteWith(ctx)
-	}
-	return err
-}
-
-// Next implements driver.Rows.
-func (r *primaryRows) Next(dest []driver.Value) error {
-	return r.judge(r.fullRows.Next(dest))
-}
-
-// NextRow implements driver.RowsColumnScanner. Package sql calls it instead of Next.
-func (r *primaryRows) NextRow() error {
-	return r.judge(r.fullRows.NextRow())
-}
-
-// NextResultSet implements driver.RowsNextResultSet.
-func (r *primaryRows) NextResultSet() error {
-	return r.judge(r.fullRows.NextResultSet())
-}
-
-// ColumnTypeScanType implements driver.RowsColumnTypeScanType.
-func (r *primaryRows) ColumnTypeScanType(i int) reflect.Type {
-	return r.fullRows.ColumnTypeScanType(i)
-}
-
-func (r *primaryRows) judge(err error) error {
-	if err == nil || err == io.EOF { //nolint:errorlint // the driver's contract is the bare value
-		return err
-	}
-	f := classify(err)
-	if r.c.real == nil {
-		return err
-	}
-	switch {
-	case r.c.gaveUp(err):
-		err = r.c.interrupted(err, r.commits)
-	case f == failNone:
-		return err
-	default:
-		r.c.r.stats.writeErrors.Add(1)
-		r.c.r.suspectPrimary(r.c.real.node())
-		err = r.c.changed(err, r.commits && f == failLost)
-	}
-	if r.commits && r.ctx != nil {
-		if t := callOf(r.ctx).tracker; t != nil {
-			t.lost()
-		}
 	}
 	return err
 }

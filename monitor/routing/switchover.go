@@ -41,10 +41,11 @@ func (c *conn) inserted(res driver.Result) {
 	}
 }
 
-// checkRecall refuses a statement that would read what the session has forgotten in a switchover.
+// checkRecall refuses a statement that would read what the session has forgotten in a switchover, or in the check of a commit.
 func (c *conn) checkRecall(next statement.Info) error {
 	if next.Recalls&c.forgotten == 0 {
 		return nil
 	}
-	return unsent(c.forgottenOn, "the statement asks about an earlier one, which ran before a switchover")
+	return unsent(c.forgottenOn, "the statement asks about an earlier one, which ran before a switchover, "+
+		"or whose commit was checked on this session because the server allowed no further connection")
 }

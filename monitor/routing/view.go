@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/commits"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/internal/viewloop"
@@ -30,6 +31,8 @@ type View struct {
 
 	// readLeaseEnd is from when on statements for the primary wait, because it may have been replaced; zero for Until.
 	readLeaseEnd time.Duration
+	// replication is about the primary. Commits are checked only if it is lossless.
+	replication commits.Replication
 }
 
 // readLeaseHolds reports whether no successor can have confirmed a write. An end of zero is that of the view.
@@ -135,6 +138,8 @@ type freshness struct {
 	primarySeen time.Duration
 	seen        bool
 	servers     []Server
+	// replication is what was last known about the primary with that name.
+	replication map[string]*commits.Replication
 }
 
 // blank reports whether a view says nothing and neither did any before.
@@ -156,6 +161,10 @@ func (f *freshness) convert(v view.View, at time.Duration) View {
 		for _, s := range v.Servers {
 			if s.Name == v.Primary.Name && s.ProbeAgeMS >= 0 {
 				f.primarySeen, f.seen = at-millis(s.ProbeAgeMS), true
+			}
+			if s.Name == v.Primary.Name {
+				r := v.ReplicationOf(s, instant(at), f.replication[s.Name])
+				out.replication, f.replication = *r, map[string]*commits.Replication{s.Name: r}
 			}
 		}
 	}
@@ -200,5 +209,8 @@ func flavorOf(s string) topology.Flavor {
 	}
 	return topology.FlavorUnknown
 }
+
+// instant converts a reading of Now.
+func instant(at time.Duration) time.Time { return time.Now().Add(at - Now()) }
 
 func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -45,7 +45,7 @@
 // The gate holds back replies that could confirm a killed commit; see docs/design/killed-commits.md#the-write-port. A reply
 // itself shows nothing, and with TLS the port cannot even tell a commit from a read. So checkFor chooses these:
 //
-//   - Every slow reply, which is one that follows a silence of path.slow on its connection.
+//   - Every slow reply, which is one that follows a silence of commits.Path.Slow on its connection.
 //   - Every reply that was outstanding when a KILL statement passed through the same port without TLS.
 //   - Every reply while commits wait and none is acknowledged, because a commit can join a group just before the KILL.
 //   - Every reply while MySQL has too few semi-sync replicas, and from the first sign of a shutdown, because MySQL can then

@@ -121,7 +121,7 @@ func (f *Forwarder) update(view func() monitor.View) {
 	for _, s := range v.Servers {
 		t := target{Write, s.Address}
 		if to, ok := next.targets[t]; ok {
-			to.replication = replicationOf(v, s, wall, old.targets[t].replication)
+			to.replication = v.ReplicationOf(s, wall, old.targets[t].replication)
 			if to.leaving == switchover {
 				to.patience = f.settings.Load().patience()
 			}
@@ -201,7 +201,7 @@ func (f *Forwarder) join(port Port, site string, host netip.Addr, failed []targe
 		l.drainer.caught, l.drainer.sessions = make(chan struct{}, 1), map[*session]struct{}{}
 		f.links[t] = l
 		if port == Write {
-			l.gate = newGate(f, l, current.targets[t].replication.semiSync)
+			l.gate = newGate(f, l, current.targets[t].replication.SemiSync)
 			f.wg.Go(l.upstream.prepare)
 			defer f.wg.Go(l.gate.run) // once the connection counts
 		}

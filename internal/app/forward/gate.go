@@ -3,39 +3,25 @@ package forward
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/base/commits"
 )
 
-const (
-	// slowReply is the silence on a connection after which a reply of a nearby primary is always checked.
-	slowReply = 100 * time.Millisecond
-	// A primary with clients is queried at least every readEvery, and at most every readGap.
-	readEvery = time.Second
-	readGap   = 10 * time.Millisecond
-)
+// readEvery is the longest time between two queries of a primary with clients.
+const readEvery = time.Second
 
 // CommitReader queries one server on a connection that it keeps open.
 type CommitReader interface {
-	// Read returns an error that wraps ErrStopping or ErrRefused, if one of them applies.
-	Read(ctx context.Context) (Commits, error)
+	// Read returns an error that wraps commits.ErrStopping or commits.ErrRefused, if one of them applies.
+	Read(ctx context.Context) (commits.Status, error)
 	Close() error
 }
 
-// ErrRefused marks an error from a server that is running, such as "too many connections".
-var ErrRefused = errors.New("the server refused the query")
-
-// ErrStopping marks an error from a server that is shutting down, or no longer listens.
-var ErrStopping = errors.New("the server is shutting down")
-
 // gate holds back the replies of a primary that could confirm a commit which no replica has.
-//
-// MariaDB ends the semi-sync wait of a killed session, and then reports success to its whole commit group. The
-// replies are opaque, but the server counts such commits before it sends them. So a reply is safe if the count,
-// read after the reply arrived, has not changed, or if a replica has received what had been logged by then.
-// MySQL confirms its waiting commits when it shuts down. It answers no query then, so those replies are never passed on.
+// Package commits has the rule. The gate sends the queries, on a connection of its own.
 type gate struct {
 	f       *Forwarder
 	link    *link
@@ -50,29 +36,21 @@ type gate struct {
 	timers map[*replyTimer]struct{}
 
 	// Only run uses these.
-	ledger ledger
+	ledger commits.Ledger
 	reader CommitReader
 }
 
 // verdict is what connections need of the ledger. replaced is closed when there is a newer one.
 type verdict struct {
-	// stalled is true while even a fast reply can confirm a commit that was not acknowledged.
-	active, stalled      bool
-	safeUntil, voidUntil time.Time
-	// alone is true while MySQL refuses the query and has too few replicas. refusedAt is when the last refused query was sent.
-	alone     bool
-	refusedAt time.Time
+	commits.Verdict
 	// prompt is true if a check holds a reply only for one query, unless a commit has just been killed.
-	prompt bool
-	// readAt is when the last answered query was sent.
-	readAt   time.Time
-	path     path
+	prompt   bool
 	replaced chan struct{}
 }
 
 func newGate(f *Forwarder, l *link, semiSync bool) *gate {
 	g := &gate{f: f, link: l, demand: make(chan struct{}, 1), spotDemand: make(chan struct{}, 1), timers: map[*replyTimer]struct{}{}}
-	g.verdict.Store(&verdict{active: semiSync, replaced: make(chan struct{})})
+	g.verdict.Store(&verdict{Active: semiSync, replaced: make(chan struct{})})
 	return g
 }
 
@@ -97,13 +75,10 @@ func (g *gate) await(ctx context.Context, needs check, limit time.Duration) erro
 	}
 	for {
 		v := g.verdict.Load()
-		switch {
-		case !arrived.After(v.voidUntil):
-			return errors.New("the primary has stopped or restarted, refused the monitor's account or turned semi-sync off")
-		case arrived.Before(v.safeUntil), !v.active, needs == runningCheck && arrived.Before(v.refusedAt):
-			return nil
+		if safe, err := v.Judge(arrived); err != nil || safe || needs == runningCheck && arrived.Before(v.RefusedAt) {
+			return err
 		}
-		if spotPending := needs == spotCheck && v.prompt && !arrived.Before(v.readAt); !spotPending {
+		if spotPending := needs == spotCheck && v.prompt && !arrived.Before(v.ReadAt); !spotPending {
 			signal(g.demand)
 		}
 		select {
@@ -111,7 +86,7 @@ func (g *gate) await(ctx context.Context, needs check, limit time.Duration) erro
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-timeout.C:
-			return fmt.Errorf("no replica is known to have all that the primary has confirmed (waited %v)", limit)
+			return commits.Overdue(limit)
 		}
 	}
 }
@@ -134,17 +109,17 @@ func (g *gate) run() {
 		due := wanted != noCheck || now-readAt >= readEvery || g.turnedSlow(readAt, now)
 		switch {
 		case r == nil:
-		case !r.semiSync && !g.verdict.Load().active:
+		case !r.SemiSync && !g.verdict.Load().Active:
 			g.disconnect()
 		case due && g.link.sessions.Load() == 0: // the connection stays, so that short-lived clients cause no logins
-		case due, recheck && now-readAt >= g.ledger.path.stall():
+		case due, recheck && now-readAt >= g.ledger.Path.Stall():
 			g.read()
 			if wanted == spotCheck {
 				g.budget.spend(now, g.f.now()-now)
 			}
+			g.publish(r)
 			// A second look tells a stall from a commit that happened to be waiting.
-			readAt, recheck = now, due && g.ledger.last.Waiting > 0
-			fallthrough
+			readAt, recheck = now, due && g.verdict.Load().Waiting
 		default:
 			g.publish(r)
 		}
@@ -154,7 +129,7 @@ func (g *gate) run() {
 // sleep waits for the next turn of run, and returns what a reply has asked for. Spot checks have a budget in place of the pause.
 func (g *gate) sleep(readAt time.Duration) check {
 	pause := max(g.pause()-(g.f.now()-readAt), 0)
-	paused, idle := time.After(pause), time.After(pause+slowReply)
+	paused, idle := time.After(pause), time.After(pause+commits.SlowReply)
 	var demand <-chan struct{}
 	for {
 		select {
@@ -176,14 +151,14 @@ func (g *gate) sleep(readAt time.Duration) check {
 // pause is the least time between two queries. It is longer while they fail, because each then costs a login.
 func (g *gate) pause() time.Duration {
 	if g.reader == nil {
-		return slowReply
+		return commits.SlowReply
 	}
-	return readGap
+	return commits.ReadGap
 }
 
 // turnedSlow reports whether an unanswered request has become slow between two instants.
 func (g *gate) turnedSlow(from, to time.Duration) bool {
-	slow := g.ledger.path.slow()
+	slow := g.ledger.Path.Slow()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for t := range g.timers {
@@ -198,7 +173,7 @@ func (g *gate) read() {
 	settings, sent := g.f.settings.Load(), time.Now()
 	ctx, cancel := context.WithTimeout(g.link.ctx, settings.Timeout)
 	defer cancel()
-	var c Commits
+	var c commits.Status
 	var err error
 	if g.reader == nil {
 		g.reader, err = settings.ReadCommits(g.link.address)
@@ -207,15 +182,16 @@ func (g *gate) read() {
 		c, err = g.reader.Read(ctx)
 	}
 	if err == nil {
-		g.ledger.record(c, sent, time.Now())
+		g.ledger.Path.Measure(time.Since(sent))
+		g.ledger.Record(c, sent, time.Now())
 		return
 	}
 	g.disconnect()
-	if errors.Is(err, ErrRefused) && !g.ledger.refused {
+	if errors.Is(err, commits.ErrRefused) && !g.verdict.Load().Refused {
 		g.f.log.Warn().Str("event", "port_check_failed").Str("address", g.link.address).Err(err).
 			Msg("cannot read the primary's semi-sync counters; slow replies wait for the monitor's probes instead")
 	}
-	g.ledger.fail(err, sent, time.Now())
+	g.ledger.Fail(err, sent, time.Now())
 }
 
 func (g *gate) disconnect() {
@@ -225,19 +201,7 @@ func (g *gate) disconnect() {
 	}
 }
 
-func (g *gate) publish(r *replication) {
-	l := &g.ledger
-	l.settle(r)
-	active := l.last.Lossless || l.last.at.IsZero()
-	if l.refused {
-		active = active && r.semiSync
-	}
-	// The first reading doubts every unacknowledged commit since the server's start.
-	oldDoubt := l.doubt != nil && l.troubleSince.IsZero()
-	next := &verdict{
-		active: active, stalled: l.stalled || l.stopping || l.last.Alone && !l.refused,
-		safeUntil: l.safeUntil, voidUntil: l.voidUntil, alone: l.refused && r.alone, refusedAt: l.refusedAt,
-		prompt: g.reader != nil && !oldDoubt, readAt: l.last.at, path: l.path, replaced: make(chan struct{}),
-	}
-	close(g.verdict.Swap(next).replaced)
+func (g *gate) publish(r *commits.Replication) {
+	v := g.ledger.Settle(r)
+	close(g.verdict.Swap(&verdict{Verdict: v, prompt: g.reader != nil && !v.OldDoubt, replaced: make(chan struct{})}).replaced)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/commits"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -23,7 +24,7 @@ type primary struct {
 	accepted chan net.Conn
 
 	mu               sync.Mutex
-	commits          Commits
+	commits          commits.Status
 	logged, received int
 	err              error
 	reads            int
@@ -34,7 +35,7 @@ type primary struct {
 func semiSynchronous(t *testing.T, test func(*testing.T, *primary)) {
 	virtual(t, func(t *testing.T, r *rig) {
 		p := &primary{rig: r, accepted: make(chan net.Conn, 1), logged: 1, received: 1}
-		p.commits = Commits{Lossless: true, CountsKills: true, Uptime: 100}
+		p.commits = commits.Status{Lossless: true, CountsKills: true, Uptime: 100}
 		settings := *r.settings.Load()
 		settings.ReadCommits = func(string) (CommitReader, error) { return p, nil }
 		r.Configure(settings)
@@ -75,7 +76,7 @@ func (p *primary) probe() {
 	}}, p.changes...)...)
 }
 
-func (p *primary) Read(context.Context) (c Commits, err error) {
+func (p *primary) Read(context.Context) (c commits.Status, err error) {
 	var oneWay time.Duration
 	p.set(func() { oneWay = p.roundTrip / 2 })
 	time.Sleep(oneWay)
@@ -151,7 +152,7 @@ func TestReplyToAKilledCommit(t *testing.T) {
 		"a replica receives it":      {then: func(p *primary) { p.received++ }, passes: true},
 		"a later commit is accepted": {then: func(p *primary) { p.commits.Acknowledged++ }, passes: true},
 		"the primary changes":        {then: func(p *primary) { p.changes = []change{promoted} }, after: 3 * time.Second},
-		"the primary restarts":       {then: func(p *primary) { p.commits, p.logged = Commits{Lossless: true}, 1 }, after: 3 * time.Second},
+		"the primary restarts":       {then: func(p *primary) { p.commits, p.logged = commits.Status{Lossless: true}, 1 }, after: 3 * time.Second},
 		"semi-sync is turned off":    {then: func(p *primary) { p.commits.Lossless = false }, after: 3 * time.Second},
 		"it falls back by itself":    {then: func(p *primary) { p.commits.FellBack = true }, after: 15 * time.Second},
 		"FLUSH STATUS":               {then: func(p *primary) { p.commits.Unacknowledged = 0 }, after: 15 * time.Second},
@@ -161,7 +162,7 @@ func TestReplyToAKilledCommit(t *testing.T) {
 			semiSynchronous(t, func(_ *testing.T, p *primary) {
 				c := p.connect()
 				p.wait()
-				c.ask(slowReply)
+				c.ask(commits.SlowReply)
 				p.kill()
 				time.AfterFunc(3*time.Second, func() { p.set(func() { x.then(p) }) })
 				if !x.passes {
@@ -170,7 +171,7 @@ func TestReplyToAKilledCommit(t *testing.T) {
 				}
 				c.passesWithin(4200 * time.Millisecond)
 				require.Greater(t, p.now(), 3*time.Second)
-				c.ask(time.Second).passesWithin(2 * readGap)
+				c.ask(time.Second).passesWithin(2 * commits.ReadGap)
 			})
 		})
 	}
@@ -189,7 +190,7 @@ func TestServerThatCountsAKillAsAcknowledged(t *testing.T) {
 		require.GreaterOrEqual(t, held, 3*time.Second)
 
 		p.set(func() { p.logged++; p.commits.Acknowledged++ })
-		c.ask(time.Second).passesWithin(2 * readGap)
+		c.ask(time.Second).passesWithin(2 * commits.ReadGap)
 	})
 }
 
@@ -283,20 +284,20 @@ func TestCommitThatIsKilledAtOnceIsNotConfirmed(t *testing.T) {
 
 func TestShutdownConfirmsNothingThroughABusyPort(t *testing.T) {
 	const usual = 2 * time.Millisecond
-	shutDown := func(p *primary) { p.set(func() { p.err = ErrStopping }) }
+	shutDown := func(p *primary) { p.set(func() { p.err = commits.ErrStopping }) }
 	for name, commit := range map[string]func(*primary, client){
-		"it has waited": func(p *primary, c client) { c.ask(slowReply); shutDown(p) },
+		"it has waited": func(p *primary, c client) { c.ask(commits.SlowReply); shutDown(p) },
 		"it has just begun, without a replica": func(p *primary, c client) {
 			p.set(func() { p.commits.Alone = true })
-			time.Sleep(readEvery + 2*slowReply)
+			time.Sleep(readEvery + 2*commits.SlowReply)
 			c.ask(usual / 10)
 			shutDown(p)
 		},
 		"it begins during the shutdown": func(p *primary, c client) {
 			shutDown(p)
-			time.Sleep(readEvery + 2*slowReply)
+			time.Sleep(readEvery + 2*commits.SlowReply)
 			p.set(func() { p.err = io.EOF })
-			time.Sleep(readEvery + 2*slowReply)
+			time.Sleep(readEvery + 2*commits.SlowReply)
 			c.ask(usual / 10)
 		},
 	} {
@@ -311,7 +312,7 @@ func TestShutdownConfirmsNothingThroughABusyPort(t *testing.T) {
 				c.closedAfter(0)
 
 				p.set(func() { p.err = nil })
-				other.ask(time.Second).passesWithin(2 * slowReply)
+				other.ask(time.Second).passesWithin(2 * commits.SlowReply)
 			})
 		})
 	}
@@ -322,8 +323,8 @@ func TestMySQLReplicaHasWhatItExecutedOrReceived(t *testing.T) {
 	replica := monitor.ServerView{BinlogPos: id + "1-5", Replication: []monitor.ReplicationView{{SourceID: 1, Received: id + "5-7"}}}
 	for logged, want := range map[string]bool{"1-7": true, "1-8": false} {
 		source := monitor.ServerView{ServerID: 1, BinlogPos: id + logged}
-		r := replicationOf(monitor.View{Servers: []monitor.ServerView{replica}}, source, time.Now(), nil)
-		require.Equal(t, want, r.has(r.probe.Logged), logged)
+		r := monitor.View{Servers: []monitor.ServerView{replica}}.ReplicationOf(source, time.Now(), nil)
+		require.Equal(t, want, r.Has(r.Logged), logged)
 	}
 }
 
@@ -352,10 +353,10 @@ func TestOrdinaryRepliesAreNotDelayed(t *testing.T) {
 		idle.ask(time.Millisecond).passesWithin(0)
 
 		p.wait() // commits stall, and nobody kills them
-		c.ask(time.Minute).passesWithin(2 * readGap)
+		c.ask(time.Minute).passesWithin(2 * commits.ReadGap)
 		held, arrived := c.reply(100 * largeBuffer)
 		require.True(t, arrived)
-		require.LessOrEqual(t, held, 4*readGap, "a large result is not throttled")
+		require.LessOrEqual(t, held, 4*commits.ReadGap, "a large result is not throttled")
 	})
 }
 
@@ -402,7 +403,7 @@ func TestOnlyLosslessSemiSyncIsGated(t *testing.T) {
 
 func TestProbesStandInForARefusedQuery(t *testing.T) {
 	semiSynchronous(t, func(_ *testing.T, p *primary) {
-		p.set(func() { p.err = ErrRefused })
+		p.set(func() { p.err = commits.ErrRefused })
 		c := p.connect()
 		c.ask(time.Second).passesWithin(2 * time.Second)
 		c.ask(time.Millisecond).passesWithin(0)
@@ -417,7 +418,7 @@ func TestShutdownConfirmsNothingWhileTheQueryIsRefused(t *testing.T) {
 	semiSynchronous(t, func(_ *testing.T, p *primary) {
 		connected := true
 		p.set(func() {
-			p.err, p.changes = ErrRefused, []change{func(v *monitor.View) {
+			p.err, p.changes = commits.ErrRefused, []change{func(v *monitor.View) {
 				v.Servers[0].Flavor, v.Servers[0].SemiSync.Acknowledgements = "mysql", 1
 				v.Servers[1].Source, v.Servers[1].SemiSync = "s1", &monitor.SemiSyncView{Replica: true, Acknowledges: connected}
 			}}
@@ -428,10 +429,10 @@ func TestShutdownConfirmsNothingWhileTheQueryIsRefused(t *testing.T) {
 
 		p.set(func() { connected = false; p.logged++ })
 		time.Sleep(2 * readEvery)
-		c.ask(time.Millisecond).passesWithin(slowReply)
+		c.ask(time.Millisecond).passesWithin(commits.SlowReply)
 		c.ask(time.Millisecond)
-		p.set(func() { p.err = ErrStopping })
-		c.closedAfter(slowReply - time.Millisecond)
+		p.set(func() { p.err = commits.ErrStopping })
+		c.closedAfter(commits.SlowReply - time.Millisecond)
 	})
 }
 

@@ -15,7 +15,7 @@ const farAway = 60 * time.Millisecond
 func (p *primary) connectFrom(roundTrip time.Duration) client {
 	p.set(func() { p.roundTrip = roundTrip })
 	c := p.connect()
-	time.Sleep(minSamples * readEvery)
+	time.Sleep(3 * readEvery)
 	return c
 }
 
@@ -81,15 +81,6 @@ func TestKilledCommitOfADistantPrimary(t *testing.T) {
 				c.closedAfter(15 * time.Second)
 			})
 		})
-	}
-}
-
-func TestSlowLoginIsNotTakenForDistance(t *testing.T) {
-	var p path
-	for _, took := range []time.Duration{time.Second, time.Second, time.Millisecond, time.Second} {
-		p.measure(took)
-		require.Equal(t, slowReply, p.slow())
-		require.Zero(t, p.usual())
 	}
 }
 

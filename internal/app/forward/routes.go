@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/commits"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -45,7 +46,7 @@ type route struct {
 	heldSince time.Duration
 	// patience and replication are set on the write port.
 	patience    time.Duration
-	replication *replication
+	replication *commits.Replication
 }
 
 // routes is what the views so far allow. A value is never modified.

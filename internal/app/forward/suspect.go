@@ -55,17 +55,17 @@ func (t *replyTimer) reply(now time.Duration, n int) (silentSince time.Duration,
 func (g *gate) checkFor(t *replyTimer, now time.Duration, n int) check {
 	silentSince, streaming := t.reply(now, n)
 	switch v := g.verdict.Load(); {
-	case !v.active:
+	case !v.Active:
 		return noCheck
-	case now-silentSince >= v.path.slow(), int64(silentSince) < g.killedAt.Load():
+	case int64(silentSince) < g.killedAt.Load():
 		return fullCheck
-	case streaming:
+	case streaming && now-silentSince < v.Path.Slow():
 		return noCheck
-	case v.stalled: // a commit can join a group just before its leader is killed
+	case v.Suspects(now - silentSince):
 		return fullCheck
-	case v.alone:
+	case v.Alone:
 		return runningCheck
-	case v.prompt && now-silentSince >= v.path.usual()+g.budget.threshold(now):
+	case v.prompt && now-silentSince >= v.Path.Usual()+g.budget.threshold(now):
 		return spotCheck
 	}
 	return noCheck

@@ -71,6 +71,27 @@ func Classify(query string) Info {
 	return info
 }
 
+// MayCommit reports whether the statement that i describes can commit something, in a session that has or has not an open
+// transaction. Most statements that are no plain reads or writes commit such a transaction.
+func (i Info) MayCommit(query string, inTransaction bool) bool {
+	if !i.Stateful {
+		return i.Needs == Primary && !inTransaction
+	}
+	l := lexer{rest: query}
+	verb := l.verb()
+	w := window{verb, l.next(), l.next()}
+	never := verb.is("ROLLBACK") || verb.is("USE") || verb.is("SET") && w.this.is("TRANSACTION")
+	for ; w.this.kind != end; w = (window{w.this, w.next, l.next()}) {
+		if w.mayHideStatement() {
+			return true
+		}
+	}
+	if readVerbs.has(verb.text) || writeVerbs.has(verb.text) {
+		return !inTransaction
+	}
+	return !never
+}
+
 // Verb returns the first keyword of a statement in upper case, or "" if there is none.
 func Verb(query string) string {
 	l := lexer{rest: query}
@@ -80,9 +101,12 @@ func Verb(query string) string {
 // window is a token with its neighbors.
 type window struct{ previous, this, next token }
 
+func (w *window) mayHideStatement() bool {
+	return w.this.is(";") && w.next.kind != end || w.this.kind == ambiguous
+}
+
 func (w *window) leavesState() bool {
-	secondStatement := w.this.is(";") && w.next.kind != end
-	return secondStatement || w.this.kind == ambiguous || w.this.is("@") || w.this.is("GET_LOCK")
+	return w.mayHideStatement() || w.this.is("@") || w.this.is("GET_LOCK")
 }
 
 func (w *window) callsUnknownFunction() bool {

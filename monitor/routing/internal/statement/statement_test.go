@@ -51,6 +51,19 @@ func TestClassify(t *testing.T) {
 	}
 }
 
+func TestMayCommit(t *testing.T) {
+	type when struct{ alone, inTransaction bool }
+	for want, queries := range map[when][]string{
+		{}:            {"SELECT 1", "SHOW WARNINGS", "ROLLBACK", "SET TRANSACTION READ ONLY", "USE other"},
+		{alone: true}: {"INSERT INTO t VALUES (1)", "UPDATE t SET a = @a", "SELECT charge(1)", "DELETE FROM t;"},
+		{true, true}:  {"COMMIT", "BEGIN", "CALL p()", "DROP TABLE t", "SET autocommit=1", "DELETE FROM t; COMMIT", "ROLLBACK; DROP TABLE t"},
+	} {
+		for _, q := range queries {
+			require.Equal(t, want, when{Classify(q).MayCommit(q, false), Classify(q).MayCommit(q, true)}, q)
+		}
+	}
+}
+
 func TestVerb(t *testing.T) {
 	for _, q := range []string{
 		"INSERT INTO t", " (insert\nINTO t", "/* a */ INSERT", "-- name: Create :exec\nINSERT INTO t", "# a\n--\n/* b */insert(", "-- a\r\nINSERT",
