@@ -50,6 +50,11 @@
 // nothing but the caller's own word ([RetryUnknown]) makes the router send it again.
 // [Router.Retry] begins a transaction again that was certainly not committed.
 //
+// Under lossless semi-sync, a KILL or a shutdown can make the primary confirm a commit that no replica has. After a slow
+// commit, or while commits are stalled, the router therefore asks the server, and returns [ErrOutcomeUnknown] unless the
+// commit was acknowledged or a replica receives it in time; see docs/design/killed-commits.md#the-go-router. That needs one of
+// this package's sources: a [View] that a program has made itself says nothing about semi-sync.
+//
 // With Options.HoldWrites what needs the primary waits for one. A statement outside a
 // transaction that the old primary refused as read-only is then sent to the new one,
 // unseen by the caller.

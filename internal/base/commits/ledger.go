@@ -16,8 +16,6 @@ var ErrStopping = errors.New("the server is shutting down")
 type reading struct {
 	Status
 	at time.Time
-	// kills counts the readings so far that have shown new unacknowledged commits.
-	kills int
 }
 
 // Ledger works out up to when every commit that the primary has confirmed is on a replica. It does no I/O.
@@ -38,8 +36,8 @@ type Ledger struct {
 	misread  uint64
 
 	last reading
-	// doubt is the oldest reading with unacknowledged commits that no replica is known to have.
-	doubt *reading
+	// doubt is the oldest reading with unacknowledged commits that no replica is known to have, and lastKill the newest.
+	doubt, lastKill *reading
 	// troubleSince is the first reading since the last acknowledgement that showed a waiting or killed commit.
 	troubleSince time.Time
 	// refused is true while the server rejects the query. The monitor's probes then take its place, one at a time.
@@ -65,9 +63,9 @@ func (l *Ledger) Record(c Status, sent, answered time.Time) {
 	c = l.recount(c, before.Status)
 	reset := c.Acknowledged < before.Acknowledged || c.Unacknowledged < before.Unacknowledged
 	killed := reset || c.Unacknowledged != before.Unacknowledged
-	l.last, l.refused, l.stopping, l.probe = reading{c, sent, before.kills}, false, false, nil
+	l.last, l.refused, l.stopping, l.probe = reading{c, sent}, false, false, nil
 	if killed {
-		l.last.kills++
+		l.lastKill = new(l.last)
 	}
 	switch {
 	case !c.Lossless:
@@ -76,7 +74,7 @@ func (l *Ledger) Record(c Status, sent, answered time.Time) {
 		}
 		l.doubt = nil
 	case reset, killed && l.doubt == nil:
-		l.doubt = new(l.last)
+		l.doubt = l.lastKill
 	}
 
 	trouble := c.Lossless && (c.Waiting > 0 || (killed && before.Lossless))
@@ -128,10 +126,10 @@ func (l *Ledger) settle(r *Replication) {
 	for l.doubt != nil && (l.last.Acknowledged > l.doubt.Acknowledged || r.Has(l.doubt.Logged)) {
 		l.advance(l.doubt.at)
 		l.distrust = false
-		if l.doubt.kills == l.last.kills {
+		if l.doubt == l.lastKill {
 			l.doubt = nil
 		} else {
-			l.doubt = new(l.last)
+			l.doubt = l.lastKill
 		}
 	}
 	if l.doubt == nil {
