@@ -6,16 +6,17 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // waysToCommit insert one row into the table marks, each by another path through the router.
@@ -111,7 +112,8 @@ func TestRoutingKilledCommits(t *testing.T) {
 	t.Parallel()
 	c := prepared(t, 2)
 	primary, replica := c.Primary(), c.Servers[1]
-	if primary.MySQL() || strings.HasPrefix(primary.MustQuery(t, "SELECT @@version"), "10.5.") {
+	version, _ := topology.ParseVersion(primary.MustQuery(t, "SELECT @@version"))
+	if primary.MySQL() || !acks.CountsKills(version) {
 		t.Skip("the server does not end a wait at a KILL, or does not count that")
 	}
 	primary.MustExec(t, "CREATE TABLE app.marks (n INT)", "GRANT EXECUTE ON app.* TO "+testdb.AppUser,
@@ -155,6 +157,9 @@ func TestRoutingKilledCommits(t *testing.T) {
 	}
 	require.Equal(suite.Safety(t), fmt.Sprint(commits), primary.MustQuery(t, "SELECT COUNT(*) FROM app.marks"), "each is committed once")
 
+	replica.MustExec(t, "START SLAVE IO_THREAD")
+	require.NoError(t, c.WaitSync(t.Context()))
+	replica.MustExec(t, "STOP SLAVE IO_THREAD")
 	for name, err := range commitAll(func() {
 		killLeader()
 		replica.MustExec(t, "START SLAVE IO_THREAD")
