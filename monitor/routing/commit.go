@@ -48,7 +48,7 @@ const commitStatement = "COMMIT"
 var commitInfo = statement.Classify(commitStatement)
 
 func (m *commit) mayCommit() bool {
-	return m.rc != nil && m.info.MayCommit(m.query, inTransaction(m.rc.session))
+	return m.rc != nil && m.info.MayCommit(m.query, m.rc.inTransaction())
 }
 
 // failed is called in place of confirm if the statement has returned an error.

@@ -53,7 +53,7 @@ func (s *semiSync) replicate() {
 	s.set(func() {
 		p, err := gtid.ParsePosition(fmt.Sprint("0-1-", s.logged))
 		require.NoError(s.t, err)
-		s.view.replication = commits.Replication{SemiSync: true, Lossless: true, Logged: p, LoggedAt: time.Now(), Received: []gtid.Position{p}}
+		s.view.replication = commits.Replication{Lossless: true, Logged: p, LoggedAt: time.Now(), Received: []gtid.Position{p}}
 	})
 	s.show()
 }

@@ -475,7 +475,7 @@ func (c *conn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, e
 			return nil, err
 		}
 		var m commit
-		if inTransaction(rc.session) {
+		if rc.inTransaction() {
 			m = c.watchCommit() // BEGIN commits what a statement or autocommit=0 has begun
 		}
 		t, err := rc.BeginTx(ctx, opts)

@@ -36,7 +36,7 @@ func (c *conn) leave() {
 
 // betweenWork reports whether the conn has a session on the primary with no open transaction or result.
 func (c *conn) betweenWork() bool {
-	return c.real != nil && c.real.pool.write && !c.tx && c.reading == nil && !inTransaction(c.real.session)
+	return c.real != nil && c.real.pool.write && !c.tx && c.reading == nil && !c.real.inTransaction()
 }
 
 // awaitsMarks reports whether a switchover may be waiting for the router's sessions.

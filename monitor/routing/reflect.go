@@ -43,9 +43,9 @@ func driverField(c driver.Conn, name string) reflect.Value {
 
 // inTransaction reports whether the server's last answer showed an open transaction. database/sql does not know of
 // one that a statement or autocommit=0 has begun.
-func inTransaction(s session) bool {
+func (c *realConn) inTransaction() bool {
 	const serverStatusInTrans = 1
-	return driverField(s, statusField).Uint()&serverStatusInTrans != 0
+	return c.status.Uint()&serverStatusInTrans != 0
 }
 
 // socketOf returns the socket of a session. Closing the socket is the only way to interrupt a commit on a frozen server.

@@ -143,6 +143,7 @@ func (c client) closedAfter(want time.Duration) {
 }
 
 func TestReplyToAKilledCommit(t *testing.T) {
+	restarted := commits.Status{Lossless: true}
 	for name, x := range map[string]struct {
 		then   func(*primary)
 		passes bool
@@ -152,7 +153,7 @@ func TestReplyToAKilledCommit(t *testing.T) {
 		"a replica receives it":      {then: func(p *primary) { p.received++ }, passes: true},
 		"a later commit is accepted": {then: func(p *primary) { p.commits.Acknowledged++ }, passes: true},
 		"the primary changes":        {then: func(p *primary) { p.changes = []change{promoted} }, after: 3 * time.Second},
-		"the primary restarts":       {then: func(p *primary) { p.commits, p.logged = commits.Status{Lossless: true}, 1 }, after: 3 * time.Second},
+		"the primary restarts":       {then: func(p *primary) { p.commits, p.logged = restarted, 1 }, after: 3 * time.Second},
 		"semi-sync is turned off":    {then: func(p *primary) { p.commits.Lossless = false }, after: 3 * time.Second},
 		"it falls back by itself":    {then: func(p *primary) { p.commits.FellBack = true }, after: 15 * time.Second},
 		"FLUSH STATUS":               {then: func(p *primary) { p.commits.Unacknowledged = 0 }, after: 15 * time.Second},

@@ -56,7 +56,7 @@ func TestMayCommit(t *testing.T) {
 	for want, queries := range map[when][]string{
 		{}:            {"SELECT 1", "SHOW WARNINGS", "ROLLBACK", "SET TRANSACTION READ ONLY", "USE other"},
 		{alone: true}: {"INSERT INTO t VALUES (1)", "UPDATE t SET a = @a", "SELECT charge(1)", "DELETE FROM t;"},
-		{true, true}:  {"COMMIT", "BEGIN", "CALL p()", "DROP TABLE t", "SET autocommit=1", "DELETE FROM t; COMMIT", "ROLLBACK; DROP TABLE t"},
+		{true, true}:  {"COMMIT", "BEGIN", "CALL p()", "DROP TABLE t", "SET autocommit=1", "DELETE FROM t; COMMIT", "ROLLBACK; BEGIN"},
 	} {
 		for _, q := range queries {
 			require.Equal(t, want, when{Classify(q).MayCommit(q, false), Classify(q).MayCommit(q, true)}, q)
