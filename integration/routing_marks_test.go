@@ -89,10 +89,11 @@ func readsFollowMarks(t *testing.T, c *testdb.Cluster, statusPrivilege string, f
 			require.Eventually(t, func() bool { return slices.Equal(want, answering(t.Context(), db)) }, time.Minute, poll, why)
 		}
 	}
-	for _, db := range handles {
-		require.Equal(suite.Safety(t), 1, serverID(t, db))
+	for end := time.Now().Add(time.Minute); len(log.about(user)) < len(handles) && time.Now().Before(end); {
+		for _, db := range handles {
+			require.Equal(suite.Safety(t), 1, serverID(t, db), "the grant is missing")
+		}
 	}
-	readFrom("the grant is missing", 1)
 	logged := log.about(user)
 	require.Len(t, logged, len(handles))
 	require.NotContains(t, logged[0], "secret")

@@ -85,6 +85,15 @@ func (c Config) Look(last Sight, now time.Duration, replicates bool, lock locks.
 	return l
 }
 
+// Patience is how long to wait for an answer, if the last probe took some time. The first reads depend on the first look.
+func (l *Look) Patience(probe time.Duration) time.Duration {
+	limit := l.config.Limit()
+	if l.last.table == unread {
+		return limit + max(l.config.Interval, limit)
+	}
+	return limit + min(probe, limit)
+}
+
 // Done reports whether no statement is left.
 func (l *Look) Done() bool { return l.done }
 

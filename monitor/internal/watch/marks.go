@@ -2,7 +2,6 @@ package watch
 
 import (
 	"context"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/base/marks"
@@ -60,7 +59,7 @@ func (r *markReader) read(ctx context.Context, x *executor.Executor, config mark
 			looks[sv.Name] = config.Look(last, s.Now, replicates, s.Rows[i].ServerLock)
 		}
 	}
-	finish(serversql.WithProbeLimit(ctx, config.Limit()), x, looks, config.Limit())
+	finish(serversql.WithProbeLimit(ctx, config.Limit()), x, looks)
 	servers, sights := make([]marks.Server, len(s.Servers)), make(map[string]marks.Sight, len(s.Servers))
 	for i := range s.Servers {
 		name := s.Servers[i].Name
@@ -74,16 +73,15 @@ func (r *markReader) read(ctx context.Context, x *executor.Executor, config mark
 }
 
 // finish sends the statements of the looks, to all servers at once.
-func finish(ctx context.Context, x *executor.Executor, looks map[string]*marks.Look, limit time.Duration) {
+func finish(ctx context.Context, x *executor.Executor, looks map[string]*marks.Look) {
 	s := x.Snapshot
 	for {
 		var calls []planning.Call
 		for i := range s.Servers {
 			sv := &s.Servers[i]
 			if look := looks[sv.Name]; look != nil && !look.Done() {
-				way := min(sv.DoneAt-sv.SentAt, limit) // for a distant server
 				calls = append(calls, planning.Call{
-					Server: sv.Name, SQL: look.Next(), Reads: true, Limit: s.Timing.Timeout, Patience: limit + way,
+					Server: sv.Name, SQL: look.Next(), Reads: true, Limit: s.Timing.Timeout, Patience: look.Patience(sv.DoneAt - sv.SentAt),
 				})
 			}
 		}
