@@ -111,6 +111,8 @@ type Cluster struct {
 	LoginWorks bool
 	// OldLogins are by the name of the replica.
 	OldLogins map[string]OldLogin
+	// CurrentLogins names the replicas that are connected with the configured account and, by all evidence, its current password.
+	CurrentLogins []string
 	// TLS is true where replicas are to connect over TLS: it is configured, or they did so when one
 	// was connected last.
 	TLS bool

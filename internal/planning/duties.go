@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/reconcile"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
@@ -58,6 +59,8 @@ func (b builder) replicaDuties(kind operation.Kind, to topology.Server, primaryS
 			d.ReceiveOnly = c.receiveOnly(i, link)
 			if kind == operation.Failover {
 				d.Kept = b.fallback(i, link)
+			} else {
+				d.HasPassword = slices.Contains(c.CurrentLogins, s.Name) && attach.MayOmitPassword(&s, link, b.p.ReplicationUser)
 			}
 		case kind == operation.Failover && link.SQL == "Yes" && link.IO != "No":
 			// It needs its relay log, which a repointing or stopping both threads would discard. It rejoins later.
@@ -130,8 +133,9 @@ func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step,
 	case reconcile.Release:
 		return releaseFormer(s, in), nil
 	case reconcile.Follow:
+		r.kept.Account = r.kept.Account || d.HasPassword && attach.MayOmitPassword(&s, link, b.p.ReplicationUser)
 		steps, err = b.followAgain(r, link, d)
-		return withErrantRecheck(steps, s, to, d.Channel), err
+		steps = withErrantRecheck(steps, s, to, d.Channel)
 	case reconcile.Demote:
 		r.demote, r.first = true, b.demoteSemiSync(withPrimarySide(s, d.PrimarySide))
 		steps, err = b.repointBesideFeeds(r, link)
@@ -142,6 +146,8 @@ func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step,
 		steps = []Step{r.confirm(s.Name)}
 	}
 	switch {
+	case d.HasPassword && err == nil:
+		return b.withSendPassword(steps, r)
 	case d.Demoted && in.Kind == string(operation.Switchover): // its events were disabled before the promotion
 		steps = append(steps, b.demotionSQL(s)...)
 	case d.Demoted:

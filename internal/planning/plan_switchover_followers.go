@@ -91,11 +91,11 @@ func (w *switchoverPlanner) connectFirstFollowers() ([]Step, error) {
 	var repoints []Step
 	var names []string
 	for _, d := range w.firstFollowers() {
-		change, err := w.repointFirstFollower(d)
+		follow, err := w.repointFirstFollower(d)
 		if err != nil {
 			return nil, err
 		}
-		step := newStep("connect to "+w.to.Name, d.Server, asyncLimit, d.Server+" is set to replicate from "+w.to.Name, followFirst{change})
+		step := newStep("connect to "+w.to.Name, d.Server, asyncLimit, d.Server+" is set to replicate from "+w.to.Name, follow)
 		repoints, names = append(repoints, step.sentWithNext()), append(names, d.Server)
 	}
 	if len(repoints) == 0 {
@@ -108,10 +108,15 @@ func (w *switchoverPlanner) connectFirstFollowers() ([]Step, error) {
 }
 
 // repointFirstFollower returns the statement of a duty, with a rollback to the address and the semi-sync setting that work now.
-func (w *switchoverPlanner) repointFirstFollower(d reconcile.Duty) (statement, error) {
+func (w *switchoverPlanner) repointFirstFollower(d reconcile.Duty) (follow followFirst, err error) {
 	steps, err := w.b.dutySteps(reconcile.Intent{To: w.to.Name}, d)
 	if err != nil {
-		return statement{}, err
+		return follow, err
+	}
+	for _, st := range steps {
+		if _, sends := st.action.(sendPassword); sends {
+			follow.password = &st
+		}
 	}
 	change, _ := steps[0].action.(statement)
 	change.async, change.tookEffect = true, nil // a later step waits for the effect
@@ -129,5 +134,6 @@ func (w *switchoverPlanner) repointFirstFollower(d reconcile.Duty) (statement, e
 		change.undo = append(change.undo, acks.Off(s))
 	}
 	change.undo, change.undoShown = append(change.undo, sql.Change, sql.Start), "replicate from "+w.from.Name+" again"
-	return change, err
+	follow.statement = change
+	return follow, err
 }

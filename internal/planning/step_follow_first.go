@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -20,6 +22,25 @@ type firstFollower struct {
 	sent   time.Duration
 	// pointedAt is when its channel to the target was first seen; zero until then.
 	pointedAt time.Duration
+	// password is that of followFirst, until it has been sent.
+	password *Step
+	// resending is set if that statement has had no answer, so that the channel may still show the earlier refusal.
+	resending bool
+}
+
+// note takes the answer to a repointing.
+func (f *firstFollower) note(x *execution, a Answer) {
+	f.answer, f.sent, f.pointedAt = a, x.s.Now(), 0
+	if r := x.run; a.Err != nil {
+		r.repoints.note(f.server, false, a, x.s.Now())
+		r.Plan.pending = append(slices.Clone(r.Plan.pending), f.server)
+	}
+}
+
+// needsPassword reports whether the target has refused the password that the follower's channel has kept.
+func (f firstFollower) needsPassword(c Cluster, target string) bool {
+	link := f.channelTo(c, target)
+	return f.password != nil && link != nil && attach.AccountFails(link)
 }
 
 // mayFinish reports whether it is worth waiting for the repointing of a follower that has no channel to the target yet.
@@ -82,7 +103,11 @@ func (l followerLevel) poll(x *execution) result {
 }
 
 // followFirst is the kind of step that repoints a first follower.
-type followFirst struct{ statement }
+type followFirst struct {
+	statement
+	// password is the sendPassword step if the statement leaves the password out; otherwise nil.
+	password *Step
+}
 
 func (followFirst) poll(x *execution) result {
 	if x.isLevel(x.step.Server) {
@@ -95,16 +120,12 @@ func (followFirst) poll(x *execution) result {
 
 func (f followFirst) send(x *execution) result {
 	return f.request(x, func(x *execution, a Answer) result {
-		r, server := x.run, x.step.Server
 		if errors.Is(a.Err, ErrNotSent) {
 			x.step.Undo = ""
 			return skip(a.Err)
 		}
-		r.firstFollowers = append(r.firstFollowers, firstFollower{server: server, answer: a, sent: x.s.Now()})
-		if a.Err != nil {
-			r.repoints.note(server, false, a, x.s.Now())
-			r.Plan.pending = append(slices.Clone(r.Plan.pending), server)
-		}
+		x.run.firstFollowers = append(x.run.firstFollowers, firstFollower{server: x.step.Server, password: f.password})
+		x.run.firstFollower(x.step.Server).note(x, a)
 		if a.Err != nil && a.Known {
 			return skip(a.Err)
 		}
@@ -119,7 +140,8 @@ func (f followFirst) rollBack(x *execution) error {
 	if from, _ := x.c.server(plan.From); from.Evidence == topology.Refused {
 		return errors.New(plan.From + " is down")
 	}
-	if a := follower.answer; a.Err != nil && !a.Known && !isClosed(a.Succeeded) && follower.channelTo(x.c, plan.To) == nil {
+	unseen := follower.resending || follower.channelTo(x.c, plan.To) == nil
+	if a := follower.answer; a.Err != nil && !a.Known && !isClosed(a.Succeeded) && unseen {
 		x.run.warn(x.step, "the server may still be executing this step, and rejoins "+plan.From+" afterwards")
 		return nil
 	}
@@ -150,7 +172,9 @@ func (followerConnected) poll(x *execution) result {
 		switch target := x.server(); {
 		case hasConnected(&s, &target, link):
 			return x.compareAgain()
-		case link.IOErrno == 0 && !x.overdueSince(f.pointedAt):
+		case f.needsPassword(x.c, to):
+			return result{status: due}
+		case (link.IOErrno == 0 || f.resending) && !x.overdueSince(f.pointedAt):
 			awaited = append(awaited, notConnected(f.server, to, link))
 		case prepares(&target, link): // it has logged in, and is slow
 			return x.compareAgain()
@@ -168,6 +192,26 @@ func (followerConnected) poll(x *execution) result {
 		return abort(known + ", and no replica could test that again (" + connectionRemedy + ")")
 	}
 	return x.compareAgain()
+}
+
+// send gives the password to a follower that needs it, which then has its time to connect again.
+func (followerConnected) send(x *execution) result {
+	r := x.run
+	k := slices.IndexFunc(r.firstFollowers, func(f firstFollower) bool { return f.needsPassword(x.c, r.Plan.To) })
+	f := &r.firstFollowers[k]
+	step := *f.password
+	change, _ := step.action.(sendPassword)
+	r.journal.begin(x.s, step)
+	return result{status: requested, call: change.call(step), answered: func(x *execution, a Answer) result {
+		f.note(x, a)
+		f.password, f.resending, x.lane.attempt.began = nil, a.Err != nil && !a.Known, x.s.Now()
+		if a.Err != nil {
+			r.journal.finish(x.s, step, operation.Warned, a.Err.Error())
+		} else {
+			r.journal.finish(x.s, step, operation.Done, "")
+		}
+		return result{status: busy}
+	}}
 }
 
 // giveUpConnecting undoes a switchover whose first followers cannot connect. It blames the path only if the target still runs.

@@ -58,6 +58,9 @@ type Duty struct {
 	ReceiveOnly bool `json:"receive_only,omitempty"`
 	// Kept is what a replica keeps of its login in a failover.
 	Kept statetable.Kept `json:"kept,omitzero"`
+	// HasPassword is true if a switchover first tries the password that the replica's channel has. It is not part of Kept,
+	// because a monitor that does not know this field would not send the password after a refusal.
+	HasPassword bool `json:"has_password,omitempty"`
 	// Demoted is true for the former primary of a switchover and for a server that was reset: demotion_sql_file runs there.
 	Demoted bool `json:"demoted,omitempty"`
 	// Retire are the external channels of a replica that stay stopped, because the new primary relays their transactions.
