@@ -1,0 +1,66 @@
+package integration
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/testdb"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+// s1 and s2 take turns, and s3 follows on a named channel. The monitor rejoins nothing, so only a switchover can give s3 a password.
+func TestSwitchoverSendsThePasswordOnlyWhereNeeded(t *testing.T) {
+	t.Parallel()
+	c := prepared(t, 3)
+	s3 := c.Servers[2]
+	inSync(t, c, "s1")
+	named := strings.Replace(s3.ChangeSource(c.Servers[0].Host(), c.Servers[0].Port()), "MASTER TO", "MASTER 'main' TO", 1)
+	s3.MustExec(t, "STOP SLAVE", "RESET SLAVE ALL", named, "START SLAVE 'main'")
+	m := leader(t, configOf(c, byHand))
+
+	awaitOmission := func(target string) {
+		until(t, m, 10*time.Second, "s3 would keep its password", func(monitor.View) bool {
+			reply, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: target, DryRun: true})
+			return err == nil && strings.Contains(reply.Text, "send password if refused")
+		})
+	}
+	// switchover returns the names of the steps that have sent a password to s3.
+	switchover := func(command monitor.Command) (sent []string) {
+		rec := ended(t, m, accepted(t, m, command).ID, 10*time.Second)
+		require.Equal(t, operation.Done, rec.Outcome, "%+v", rec)
+		unwarned(t, rec)
+		until(t, m, 5*time.Second, "s3 follows", allOf(offers(command.Server), replicates("s3", command.Server)))
+		for _, st := range rec.Steps {
+			if st.Server == "s3" && strings.Contains(st.Statement, "MASTER_PASSWORD") && !strings.HasPrefix(st.Detail, "not sent") {
+				sent = append(sent, st.Name)
+			}
+		}
+		return sent
+	}
+
+	awaitOmission("s2")
+	require.Empty(t, switchover(to("s2")))
+
+	// The monitor cannot see a second password that only the primary accepts. Force leaves out the first followers.
+	for i, command := range []monitor.Command{to("s1"), atOnceTo("s2")} {
+		const via = "mysql_native_password USING PASSWORD"
+		primary, alter := c.Servers[1-i], "SET STATEMENT sql_log_bin=0 FOR ALTER USER "+testdb.ReplUser
+		primary.MustExec(t, alter+" IDENTIFIED VIA "+via+"('"+testdb.ReplPassword+"') OR "+via+"('local')")
+		s3.MustExec(t, "STOP SLAVE 'main'", "CHANGE MASTER 'main' TO MASTER_PASSWORD='local'", "START SLAVE 'main'")
+		ticksLater(t, m, 2, func(monitor.View) {})
+		awaitOmission(command.Server)
+		primary.MustExec(t, alter+" IDENTIFIED BY '"+testdb.ReplPassword+"'")
+		require.Equal(t, []string{"send password if refused"}, switchover(command))
+	}
+
+	// After a rotation, the connected s3 has the former password.
+	rotated := changedPassword(t, c.Servers[1], "second")
+	inSync(t, c, "s2")
+	require.NoError(t, m.Reconfigure(configOf(c, byHand, rotated)))
+	until(t, m, 10*time.Second, "s3 has the old password", hasFault("old_replication_password", "s3"))
+	require.Equal(t, []string{"replicate from s1"}, switchover(atOnceTo("s1")))
+}
