@@ -299,7 +299,7 @@ func TestReloadDoesNotOutdateAWorkingLogin(t *testing.T) {
 	e.Policy.ReplicationUser, e.Policy.ReplicationPassword = "repl", "mistyped"
 	c.noteReload(e, in, graph)
 	c.find(in, graph)
-	require.Equal(t, workedLogin{user: "repl", dated: true}, c.worked["s2"])
+	require.Equal(t, workedLogin{user: "repl", current: true}, c.worked["s2"])
 
 	c.record("s1", changed(198*time.Second), in.Now)
 	c.find(in, graph)
