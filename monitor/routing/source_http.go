@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -55,14 +56,17 @@ type httpSource struct {
 	// at is the index of the URL in use, and moved is signalled when that changes.
 	at    atomic.Int32
 	moved broadcast
-	// took is the time that the last answer in use has taken. Only the goroutine of Watch uses it.
+	// Only the goroutine of Watch uses the rest. took is the time that the last answer in use has taken.
 	took time.Duration
+	// lapses is when that answer no longer describes the servers; zero before the first answer.
+	lapses time.Duration
 }
 
 // FromURL takes the view from lockstepd. A view is believed for as long as the
 // daemon says, counted from before it was asked for: how long an answer was under
 // way does not matter. Events only make it ask again, since nobody can say how old
-// an event is when it arrives.
+// an event is when it arrives. If no daemon answers for the monitors' wait_timeout,
+// no replica is read from either, because its maintenance could not be seen.
 func FromURL(cfg URLConfig) (Source, error) {
 	if len(cfg.URLs) == 0 {
 		return nil, errors.New("routing: no lockstepd URL: specify at least one, for example http://10.0.0.1:8990")
@@ -142,21 +146,28 @@ func (a *daemonAnswer) usable() bool {
 // ask gets the view from the daemon in use, or from another that knows the primary. One that is
 // cut off from the servers answers all the same.
 func (s *httpSource) ask(ctx context.Context, requests *sync.WaitGroup, memory *freshness) (View, bool) {
-	best := s.gather(ctx, requests, memory)
-	if best == nil {
-		return View{}, false
+	best, err := s.gather(ctx, requests, memory)
+	if err != nil {
+		if ctx.Err() != nil || s.lapses == 0 || Now() < s.lapses {
+			return View{}, false
+		}
+		// A replica can be put into maintenance unseen now.
+		for i := range memory.servers {
+			memory.servers[i].Readable = false
+		}
+		return View{Reason: "no daemon can be asked: " + err.Error(), Servers: slices.Clone(memory.servers)}, true
 	}
 	if int(s.at.Swap(int32(best.daemon))) != best.daemon { //nolint:gosec // an index of the URLs
 		s.moved.signal()
 	}
-	s.took = best.took
+	s.took, s.lapses = best.took, best.at+millis(max(best.view.ValidForMS, best.view.Monitor.Timing.WaitTimeoutMS))
 	return memory.convert(best.view, best.at), true
 }
 
 // gather returns the first usable answer, or the best when every daemon has answered or failed. It asks the other daemons only
 // if the one in use is slow or has no such answer. The primary's host often has a daemon, and both vanish together, so the
 // others are asked again while one is silent.
-func (s *httpSource) gather(ctx context.Context, requests *sync.WaitGroup, memory *freshness) *daemonAnswer {
+func (s *httpSource) gather(ctx context.Context, requests *sync.WaitGroup, memory *freshness) (*daemonAnswer, error) {
 	wanted, enough := context.WithCancel(ctx)
 	defer enough()
 	inUse, answers := int(s.at.Load()), make(chan daemonAnswer)
@@ -174,14 +185,14 @@ func (s *httpSource) gather(ctx context.Context, requests *sync.WaitGroup, memor
 	for len(heard) < len(s.cfg.URLs) {
 		select {
 		case <-ctx.Done():
-			return nil
+			return nil, ctx.Err()
 		case <-impatient:
 		case a := <-answers:
 			if a.err == nil && memory.blank(a.view) {
 				a.err = fmt.Errorf("the daemon of URL %d: %s", a.daemon+1, a.view.Reason)
 			}
 			if a.err == nil && a.usable() {
-				return &a
+				return &a, nil
 			}
 			if a.err != nil && heard[a.daemon] == nil && ctx.Err() == nil {
 				s.cfg.OnError(a.err)
@@ -196,7 +207,10 @@ func (s *httpSource) gather(ctx context.Context, requests *sync.WaitGroup, memor
 			best = a
 		}
 	}
-	return best
+	if best == nil {
+		return nil, heard[inUse].err
+	}
+	return best, nil
 }
 
 // keepAsking sends the answers of one daemon while they are wanted. The last request may finish, because cancelling would close

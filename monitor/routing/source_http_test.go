@@ -130,6 +130,30 @@ func TestSlowDaemonIsPreferredToThoseThatAreCutOff(t *testing.T) {
 	})
 }
 
+func TestReplicasAreLeftWhileNoDaemonAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &memoryDaemons{primary: map[string]string{"a": "s1"}, delay: map[string]time.Duration{}, requests: map[string]int{}}
+		s, err := FromURL(URLConfig{URLs: []string{"http://a"}, Client: &http.Client{Transport: d}})
+		require.NoError(t, err)
+		views := watch(t, s)
+		var last View
+		readableAfter := func(pause time.Duration) bool {
+			time.Sleep(pause)
+			for synctest.Wait(); len(views) > 0; {
+				last = <-views
+			}
+			return last.Servers[1].Readable
+		}
+		require.True(t, readableAfter(0))
+		d.change(func() { d.delay["a"] = time.Hour })
+		require.True(t, readableAfter(4*time.Second), "a daemon's restart moves no readers")
+		require.False(t, readableAfter(4*time.Second))
+		require.Contains(t, last.Reason, "no daemon can be asked")
+		d.change(func() { d.delay["a"] = 0 })
+		require.True(t, readableAfter(3*time.Second))
+	})
+}
+
 func TestPasswordInAURLIsNotRepeated(t *testing.T) {
 	d := newDaemon(t, false)
 	d.broken.Store(true)
