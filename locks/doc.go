@@ -7,7 +7,7 @@
 // On every server there are two locks that matter to all monitors, Lockstep or
 // MaxScale: the server lock (one vote) and the primary lock ("write here").
 // Two more tell Lockstep monitors apart from others and show whether they run
-// with the same configuration; see Names.
+// with the same configuration, and one lets a new follower trust its first look; see Names.
 //
 // All locks of a monitor on a server belong to one dedicated connection. The
 // package promises nothing about who holds a majority (package election) and

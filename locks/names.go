@@ -33,6 +33,9 @@ type Names struct {
 	// Config is held beside the server lock and carries a hash of the settings
 	// that all monitors of the cluster must share.
 	Config string
+	// Pledge is held beside the server lock by a primary monitor that is not about to replace the primary. The name has
+	// the number of servers and the timing, so that a follower finds the lock only if it agrees on both.
+	Pledge string
 }
 
 // Agreement lists the settings that every monitor of a cluster must have in
@@ -70,6 +73,8 @@ func NewNames(server, primary string, a Agreement) (Names, error) {
 		Primary: primary,
 		Marker:  "lockstep_" + key,
 		Config:  "lockstep_" + key + "_" + short(a.text()),
+		Pledge: fmt.Sprintf("lockstep_%s_p%d_%d_%d_%d", key, len(a.Voters),
+			a.Timing.Interval.Milliseconds(), a.Timing.Timeout.Milliseconds(), a.Timing.WaitTimeout.Milliseconds()),
 	}, nil
 }
 

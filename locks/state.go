@@ -114,6 +114,8 @@ type Row struct {
 	Heartbeat bool
 	// AllClear is true if that connection's monitor says that its checks of the server have nothing new to show.
 	AllClear bool
+	// Pledged is true if that connection also holds Names.Pledge.
+	Pledged bool
 }
 
 // Forged reports whether a lock is known to be held by an account that is not

@@ -36,6 +36,7 @@ const (
 	colPrimary = "l_primary"
 	colMarker  = "l_marker"
 	colConfig  = "l_config"
+	colPledge  = "l_pledge"
 )
 
 // ProbeColumns are the columns of a SELECT that show the holders of all locks
@@ -50,7 +51,20 @@ func (n Names) ProbeColumns() []string {
 	}
 }
 
-// ParseRow reads what ProbeColumns asked for. session is the id that the
+// PledgeColumn is a column that shows the holder of the pledge.
+func (n Names) PledgeColumn() string {
+	return "IS_USED_LOCK(" + literal(n.Pledge) + ") AS " + colPledge
+}
+
+// SetPledge is a column that takes or releases the pledge. It takes the lock only once, so that one release frees it.
+func (n Names) SetPledge(hold bool) string {
+	if hold {
+		return fmt.Sprintf("IF(IS_USED_LOCK(%s),0,GET_LOCK(%[1]s,0)) AS l_set", literal(n.Pledge))
+	}
+	return "RELEASE_LOCK(" + literal(n.Pledge) + ") AS l_set"
+}
+
+// ParseRow reads what ProbeColumns and PledgeColumn asked for. session is the id that the
 // connection has; an answer from another one gives ErrSessionChanged.
 //
 // The row has an internal type, so only Lockstep's own packages can call it.
@@ -64,7 +78,7 @@ func ParseRow(server string, session uint64, row sqlrows.Row) (Row, error) {
 	}
 	out := Row{Server: server, Session: session, Answered: true}
 	owner := map[string]uint64{}
-	for _, c := range []string{colServer, colPrimary, colMarker, colConfig} {
+	for _, c := range []string{colServer, colPrimary, colMarker, colConfig, colPledge} {
 		n, _, err := row.Uint(c)
 		if err != nil {
 			return Row{}, fmt.Errorf("read lock holder: %w", err)
@@ -74,6 +88,7 @@ func ParseRow(server string, session uint64, row sqlrows.Row) (Row, error) {
 	out.ServerLock = lockOf(owner[colServer], session)
 	out.PrimaryLock = lockOf(owner[colPrimary], session)
 	if out.ServerLock.State == Other {
+		out.Pledged = owner[colPledge] == owner[colServer]
 		switch owner[colServer] {
 		case owner[colConfig]:
 			out.Peer = PeerAgrees

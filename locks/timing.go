@@ -152,6 +152,15 @@ func (t Timing) SilentAfter() time.Duration {
 	return max(t.WaitTimeout+t.Interval*3/2+t.Timeout/2, time.Duration(t.SafeFailcount)*t.Interval)
 }
 
+// Pledged is how long after a probe that shows the pledge on every server no monitor replaces the primary by waiting for its locks.
+func (t Timing) Pledged() time.Duration { return t.Timeout / 2 }
+
+// PledgeAge is how long after an answered probe of the primary a monitor may send probes that keep its pledge. The votes that those
+// probes renew last for a Lease, and the wait for the locks must then still take Pledged.
+func (t Timing) PledgeAge() time.Duration {
+	return min(t.SilentAfter(), t.StaleAfter()) - t.Lease - t.Pledged()
+}
+
 // FenceWait is how long setting a server read-only may wait for running commits there: a second,
 // but no longer than three quarters of a Timeout. The connection that does it holds the vote of
 // that server, and proves nothing meanwhile.

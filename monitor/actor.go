@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts/passwordhash"
@@ -82,7 +83,17 @@ func (a *actor) Act(ctx context.Context, x *executor.Executor) (again time.Durat
 		a.inbox.serve(ctx, x)
 		soon = a.serverList.change(ctx, x)
 	})
-	return env.Soonest(again, soon)
+	return env.Soonest(again, soon, a.firstChecksPause())
+}
+
+// firstChecksPause has a passive monitor, such as that of lockstepctl, collect the answers to its first checks early. The pause grows
+// while a check hangs. Without a primary there is no hurry, and some findings need two probes that are an interval apart.
+func (a *actor) firstChecksPause() time.Duration {
+	v := a.Views.Load()
+	if !a.Config.Passive || a.RoutingOnly || a.explainer.checked || v.Primary == nil {
+		return 0
+	}
+	return time.Duration(min(v.Tick, math.MaxInt32)) * env.MinGap
 }
 
 // ShareHistory implements watch.Actor.

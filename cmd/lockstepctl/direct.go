@@ -124,13 +124,16 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	done := make(chan error, 1)
 	go func() { done <- m.Run(ctx) }()
 	var view monitor.View
+	patientUntil := time.Now().Add(m.Timing().Interval)
 	watch, stop := context.WithCancel(ctx)
 	m.Watch(watch, func(v monitor.View) {
 		if v.Tick == 0 && view.Cluster != "" {
 			return // the monitor is stopping, and its view says nothing about the servers
 		}
 		view = v
-		if v.Tick > 0 && complete(v) && decided(v) && (!d.peers || !v.Asking()) && (!d.thorough || thorough(v)) {
+		// Beside a primary, the names of the monitors and the findings of the checks follow within a few round trips.
+		wantsAll := d.thorough || v.Primary != nil && time.Now().Before(patientUntil)
+		if v.Tick > 0 && complete(v) && decided(v) && (!d.peers || !v.Asking()) && (!wantsAll || thorough(v)) {
 			stop()
 		}
 	})
@@ -146,7 +149,7 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 }
 
 // decided reports whether it is known if a primary that another monitor has published is to be
-// believed: that takes a second look.
+// believed: that can take a second look.
 func decided(v monitor.View) bool {
 	return v.Primary != nil || !slices.ContainsFunc(v.Servers, func(s monitor.ServerView) bool { return s.PrimaryLockOwner != nil })
 }

@@ -43,7 +43,8 @@ func (p *prober) glance(ctx context.Context, brief bool) ([]sqlrows.Table, error
 	if row.ServerLock.State == locks.Other {
 		holder = row.ServerLock.Holder.ConnectionID
 	}
-	columns := slices.Concat(p.names.ProbeColumns(), p.sess.dialect.ProbeColumns(), p.allClearColumns(row), []string{unusualThreads, "h.*"})
+	columns := slices.Concat(p.names.ProbeColumns(), p.sess.dialect.ProbeColumns(), p.allClearColumns(row), p.pledgeColumns(row),
+		[]string{unusualThreads, "h.*"})
 	tables, err := p.sess.send(ctx, "SELECT "+strings.Join(columns, ",")+" FROM (SELECT 1) x LEFT JOIN ("+p.sess.dialect.SilentStatement(holder)+") h ON 1")
 	if err != nil && Code(err) == 0 {
 		return nil, err

@@ -55,14 +55,14 @@ func (p *prober) retire() {
 	p.cancel()
 }
 
-// renameConfigLock gives a session the configuration lock of the current server list.
+// renameConfigLock gives a session the configuration lock of the current server list, and releases the pledge of the former list.
 func (p *prober) renameConfigLock(ctx context.Context) error {
 	names := *p.f.names.Load()
 	if names == p.names {
 		return nil
 	}
-	const swap = "DO RELEASE_LOCK('%s'), IF(IS_USED_LOCK('%s')<=>CONNECTION_ID(),GET_LOCK('%s',0),0)"
-	if _, err := p.sess.Query(ctx, fmt.Sprintf(swap, p.names.Config, names.Server, names.Config)); err != nil {
+	const swap = "DO RELEASE_LOCK('%s'), RELEASE_LOCK('%s'), IF(IS_USED_LOCK('%s')<=>CONNECTION_ID(),GET_LOCK('%s',0),0)"
+	if _, err := p.sess.Query(ctx, fmt.Sprintf(swap, p.names.Pledge, p.names.Config, names.Server, names.Config)); err != nil {
 		return fmt.Errorf("change the configuration lock: %w", err)
 	}
 	p.names = names

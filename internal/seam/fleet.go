@@ -47,6 +47,8 @@ type Fleet interface {
 	Report([]presence.Status)
 	// SetAllClear tells other monitors on which servers their costly checks may rest.
 	SetAllClear(servers []string)
+	// Pledge has the probes that are sent before an instant hold the pledge, and all later ones release it.
+	Pledge(until time.Duration)
 	// SetReport and ReportSignals pass the primary monitor's report to the other monitors.
 	SetReport(report.Exchange)
 	ReportSignals() map[string]report.Signal

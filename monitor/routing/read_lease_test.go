@@ -83,7 +83,7 @@ func TestLockRuleRenewsTheReadLease(t *testing.T) {
 	} {
 		primary, replica := seen("s1", 7, 7, "lockstep", topology.No), seen("s2", 8, 0, "lockstep", topology.Yes)
 		primary.server.SemiSync, replica.server.Evidence = tc.semiSync, tc.replica
-		m := lockMemory{timing: timing, majorityOfAll: true, servers: make([]LockServer, 2)}
+		m := sinceBeforeThePublication(lockMemory{timing: timing, majorityOfAll: true, servers: make([]LockServer, 2)})
 		v := m.decide([]sighting{primary, replica}, time.Minute)
 		require.Equal(t, "s1", v.Primary, name)
 		require.Equal(t, tc.want, v.readLeaseEnd, name)

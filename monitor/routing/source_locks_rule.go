@@ -34,6 +34,8 @@ type lockMemory struct {
 	// again is how soon the rule wants to look again; zero for an interval.
 	again time.Duration
 	pace  follower.DrainPace
+	// verified is false while every look so far has left a publication to be verified.
+	verified bool
 }
 
 // followDrain looks more often during a switchover.
@@ -55,6 +57,7 @@ func (m *lockMemory) decide(seen []sighting, now time.Duration) View {
 	if m.again = c.Again; c.Idle {
 		m.again = m.timing.Interval / 8
 	}
+	m.verified = m.verified || at >= 0 || !c.Verifying && !c.Idle
 	if at >= 0 {
 		s := seen[at]
 		v.Primary, v.Until = s.server.Name, c.Until
@@ -110,8 +113,7 @@ func (s sighting) labels() []string {
 	return topology.Labels(alone, topology.NewGraph(alone), 0, -1, topology.Lag{}, 0)
 }
 
-// choose applies the rule of a secondary monitor. An application must not wait at its start, so what is
-// published at the first look is trusted.
+// choose applies the rule of a passive monitor.
 func (m *lockMemory) choose(seen []sighting, now time.Duration) (follower.Choice, follower.ReadLease) {
 	in := follower.Input{Now: now, Timing: m.timing, Last: m.offered, LastAt: m.offeredAt}
 	for i, s := range seen {
@@ -126,7 +128,7 @@ func (m *lockMemory) choose(seen []sighting, now time.Duration) (follower.Choice
 	if in.Tally.Needed = in.Tally.Total/2 + 1; !m.majorityOfAll {
 		in.Tally.Mode = election.MajorityOfRunning
 	}
-	m.tracker.TrustFirst = true
+	m.tracker.Passive = true
 	in.Evidence = m.tracker.Observe(in.Servers, in.Rows, now, m.timing)
 	c := follower.Select(in)
 	if c.Server < 0 {

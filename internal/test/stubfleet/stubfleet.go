@@ -25,6 +25,9 @@ func (Fleet) Rosters() []presence.Roster { return nil }
 // SetAllClear does nothing.
 func (Fleet) SetAllClear([]string) {}
 
+// Pledge does nothing.
+func (Fleet) Pledge(time.Duration) {}
+
 // Pulse does nothing.
 func (Fleet) Pulse(string, time.Duration) {}
 

@@ -44,6 +44,8 @@ type Input struct {
 	Moving, Promoting bool
 	// Standby is true for a cluster that only replicates from elsewhere.
 	Standby bool
+	// Passive is true for a monitor that takes no locks.
+	Passive bool
 
 	evidence map[string]follower.Evidence
 	previous []topology.Server
@@ -127,6 +129,7 @@ func (p *Publisher) Primary() snapshot.Primary {
 
 // Decide returns the offer of a tick. The caller carries out its lock actions and then calls Confirm.
 func (p *Publisher) Decide(in Input) (o Offer) {
+	p.tracker.Passive = in.Passive
 	in.evidence = p.tracker.Observe(in.Servers, in.Rows, in.Now, in.Timing)
 	in.previous = p.previous
 	p.previous = in.Servers

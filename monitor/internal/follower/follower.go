@@ -36,6 +36,8 @@ type Choice struct {
 	Reason string
 	// Ambiguous is true if several servers qualify. Idle is true if one was refused because its publisher is idle.
 	Ambiguous, Idle bool
+	// Verifying is true if one was refused because its publication is in doubt.
+	Verifying bool
 	// Releasing names a server whose publisher has given up the majority of the locks, and not yet this one.
 	Releasing string
 	// Again asks for an early observation; zero for none.
@@ -67,8 +69,12 @@ func Select(in Input) Choice {
 		return c
 	}
 	c.Server, c.Until = found[0], in.validUntil(found[0])
+	pledged := in.Evidence[in.Servers[c.Server].Name].PledgedUntil
 	c.Reason = fmt.Sprintf("published by the primary monitor (%s)", in.Rows[c.Server].PrimaryLock.Holder)
-	if left := c.Until - in.Now; left < in.Timing.Interval+in.Timing.Timeout {
+	switch left := c.Until - in.Now; {
+	case c.Until == pledged:
+		c.Again = min(left/2, in.verifyPause())
+	case left < in.Timing.Interval+in.Timing.Timeout:
 		c.Again = max(left/2, in.Timing.Interval/8) // the publisher will have used its connection by then
 	}
 	return c
@@ -106,8 +112,8 @@ func (in *Input) objection(i int, c *Choice) string {
 			sv.Name, r.PrimaryLock.Holder, in.Tally.Free, in.Tally.Total)
 	case moved && in.lastMayTakeWrites() && !in.fenced(in.Last, i):
 		return fmt.Sprintf("%s carries the primary lock, but %s, which was advertised a moment ago, may still take writes", sv.Name, in.Last)
-	case e.Doubt > 0 && (e.LongAbsence || moved):
-		c.Again = in.Timing.Interval * 2 / 9 // not a divisor: the publisher may be busy at the same time in each interval
+	case in.doubts(sv.Name) && in.Now >= e.PledgedUntil:
+		c.Again, c.Verifying = in.verifyPause(), true
 		return fmt.Sprintf("%s carries a primary lock that may be stale: its holder has been idle since the server became "+
 			"reachable; it is trusted once the holder is active, or if the lock is still held in %v",
 			sv.Name, human.Duration(e.Doubt))
@@ -135,11 +141,24 @@ func whyNotPublished(r *locks.Row) string {
 	return "the server lock by " + r.ServerLock.Holder.String()
 }
 
+// doubts reports whether the publication on a server may be stale, as far as its holder's activity shows.
+func (in *Input) doubts(server string) bool {
+	e, moved := in.Evidence[server], in.Last != "" && in.Last != server
+	return e.Doubt > 0 && (e.LongAbsence || moved)
+}
+
+// verifyPause is how soon to look for the publisher's activity. It is no divisor of the interval, because the publisher may be busy
+// at the same time in each.
+func (in *Input) verifyPause() time.Duration { return in.Timing.Interval * 2 / 9 }
+
 // validUntil is a lease after the probe, but no later than the publisher may replace the server.
 func (in *Input) validUntil(i int) time.Duration {
 	sv := &in.Servers[i]
-	if e := in.Evidence[sv.Name]; e.UseKnown {
-		return in.Timing.Followed(sv.SentAt, e.Use)
+	switch e := in.Evidence[sv.Name]; {
+	case in.doubts(sv.Name):
+		return e.PledgedUntil
+	case e.UseKnown:
+		return max(in.Timing.Followed(sv.SentAt, e.Use), e.PledgedUntil)
 	}
 	return sv.SentAt + in.Timing.Lease
 }

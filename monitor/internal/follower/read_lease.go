@@ -108,7 +108,9 @@ func (l *ReadLeases) Renew(s *Sight, p int, published bool) ReadLease {
 	}
 	l.until = max(l.until, s.attachedAt(p)+terms.Unreplaced)
 	// Without a majority of all servers, a successor may have confirmed writes and stopped again while the lease had lapsed.
-	if uninterrupted := l.until != 0 && s.Now-l.until < s.Timing.Lease; uninterrupted || s.Mode == election.MajorityOfAll {
+	// A pledge rules that out, because its monitor publishes the primary while it holds every lock.
+	uninterrupted, pledged := l.until != 0 && s.Now-l.until < s.Timing.Lease, s.Now < s.Evidence[primary.Name].PledgedUntil
+	if uninterrupted || pledged || s.Mode == election.MajorityOfAll {
 		l.until = max(l.until, s.othersClosedAt(p)+terms.Unreplaced)
 	}
 	if published {

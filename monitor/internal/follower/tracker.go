@@ -17,15 +17,18 @@ type Evidence struct {
 	// with other timing, or on MySQL.
 	Use      locks.Use
 	UseKnown bool
+	// PledgedUntil is until when the publication may be followed whatever the other fields say: see pledgedUntil.
+	PledgedUntil time.Duration
 }
 
 // Tracker follows the publishers over time. A frozen server resumes with the locks that it had, until their
 // sessions idle out. So a publication is in doubt after every absence, until its holder sends something or a
-// wait_timeout has passed. The zero value is ready.
+// wait_timeout has passed. So is the first one that a tracker sees. The zero value is ready.
 type Tracker struct {
-	// TrustFirst accepts what is published at the first observation. Otherwise that is in doubt too.
-	TrustFirst bool
-	servers    map[string]*history
+	// Passive accepts the primary monitor's pledge. A monitor that takes locks does without, because it relies on what it has
+	// followed when it takes over.
+	Passive bool
+	servers map[string]*history
 }
 
 // history is what is remembered about one server.
@@ -42,7 +45,8 @@ type history struct {
 	// absence: whatever it runs after that was sent after the absence.
 	working, rested bool
 	// otherTiming is true if the holder's session has outlived our wait_timeout.
-	otherTiming bool
+	otherTiming  bool
+	pledgedUntil time.Duration
 }
 
 // Observe takes in one observation and returns the evidence by server.
@@ -55,7 +59,7 @@ func (t *Tracker) Observe(servers []topology.Server, rows []locks.Row, now time.
 		r, name := &rows[i], servers[i].Name
 		h := t.servers[name]
 		if h == nil {
-			h = &history{known: t.TrustFirst}
+			h = &history{}
 			t.servers[name] = h
 		}
 		if !r.Answered {
@@ -66,8 +70,9 @@ func (t *Tracker) Observe(servers []topology.Server, rows []locks.Row, now time.
 		h.noteHolder(r, now, timing)
 		h.noteActivity(r, first, now, timing)
 		e := h.evidence(r, servers[i].Flavor, timing)
-		if t.TrustFirst && e.Use.Sent == locks.Unused {
-			e.Use.Sent = e.Use.At
+		if t.Passive && h.holder != 0 {
+			h.pledgedUntil = max(h.pledgedUntil, pledgedUntil(servers, rows, i, timing))
+			e.PledgedUntil = h.pledgedUntil
 		}
 		if e != (Evidence{}) {
 			if out == nil {
@@ -93,7 +98,7 @@ func (h *history) noteHolder(r *locks.Row, now time.Duration, t locks.Timing) {
 		holder = r.PrimaryLock.Holder.ConnectionID
 	}
 	if h.holder != holder {
-		h.holder, h.otherTiming = holder, false
+		h.holder, h.otherTiming, h.pledgedUntil = holder, false, 0
 		h.uses.Forget()
 	}
 	if returned && h.longAbsence {

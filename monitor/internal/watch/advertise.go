@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/advertise"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/follower"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -32,7 +33,7 @@ func (w *Watcher) advertise(
 			in.Predecessor = intent.From
 		}
 	}
-	in.StoppedByHand = w.stoppedByHand(elected.Servers)
+	in.StoppedByHand, in.Passive = w.stoppedByHand(elected.Servers), w.Config.Passive
 	w.Store.Standby.Observe(elected)
 	in.Standby = w.Store.Standby.Get().Server != ""
 	before, s := w.Publisher.Primary(), *elected
@@ -49,6 +50,12 @@ func (w *Watcher) advertise(
 		w.Builder.movedAt = s.Now
 	}
 	return &s, o
+}
+
+// pledge decides whether the next probes tell new followers that the primary is not about to be replaced.
+func (w *Watcher) pledge(fleet seam.Fleet, s *snapshot.Snapshot) {
+	sight := follower.Sight{Timing: s.Timing, Servers: s.Servers, Rows: s.Rows, Graph: s.Graph}
+	fleet.Pledge(follower.PledgeUntil(&sight, s.Index(w.Publisher.Primary().Advertised), s.Election.Role, w.Runner.Current() != nil))
 }
 
 // movePrimaryLock releases before it takes, so that at most one server is published. If either step fails,

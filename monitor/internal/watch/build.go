@@ -92,6 +92,7 @@ func (b *Builder) build(s *snapshot.Snapshot, o advertise.Offer, began, took tim
 	if primary >= 0 {
 		sv := &s.Servers[primary]
 		v.Primary = &view.Endpoint{Name: sv.Name, Address: sv.Address}
+		view.FactsOf(v).Pledged = s.Rows[primary].Pledged
 		if o.ReadLease.Limited {
 			view.FactsOf(v).ReadLease = new(o.ReadLease.Until)
 		}

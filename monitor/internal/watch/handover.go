@@ -45,7 +45,9 @@ func (el *elector) handOver(ctx context.Context, fleet *executor.Fleet, s *snaps
 	})
 	if !d.Release {
 		for i, r := range el.Rosters {
-			if r.Incomplete && s.Rows[i].SentAt >= began { // do not spin on a server that hangs
+			// A router reads the roster for the announcement of a switchover, and there is none beside a pledge.
+			needless := el.RoutingOnly && s.Rows[i].Pledged && s.Primary.Advertised != ""
+			if r.Incomplete && !needless && s.Rows[i].SentAt >= began { // do not spin on a server that hangs
 				return env.Soonest(d.Again, el.discoveryPause(s))
 			}
 		}

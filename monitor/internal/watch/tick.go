@@ -34,6 +34,7 @@ func (w *Watcher) Tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 	w.show(ctx, fleet, s, offer, began, observed)
 	drained := w.drains.follow(ctx, fleet, s, offer.Publish, began)
 	acted := w.act(ctx, fleet, s)
+	w.pledge(fleet, s)
 	handedOver := w.elector.handOver(ctx, fleet, s, began)
 	w.actor.ShareHistory(ctx, fleet, s.WithPrimary(w.Publisher.Primary()))
 	return env.Soonest(s.Election.Again, w.elector.offerPause(s, offer), drained, acted, handedOver, w.actor.Due(), w.Checks.NextCheck())

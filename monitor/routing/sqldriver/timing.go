@@ -89,7 +89,7 @@ type timingLearner struct {
 
 // observe returns the timing of the monitor that publishes the primary, or is about to be believed.
 func (l *timingLearner) observe(ctx context.Context, v view.View) (t presence.Timing, known bool) {
-	before, timeout := l.publishers, time.Duration(v.Monitor.Timing.TimeoutMS)*time.Millisecond
+	before, own := l.publishers, timingIn(v)
 	l.publishers = map[publisher]announced{}
 	var chosen announced
 	for _, s := range v.Servers {
@@ -99,14 +99,23 @@ func (l *timingLearner) observe(ctx context.Context, v view.View) (t presence.Ti
 		}
 		p := publisher{s.Name, owner.ConnectionID}
 		a, asked := before[p]
-		if !asked || (a.retryAt != 0 && routing.Now() >= a.retryAt) {
-			a = l.read(ctx, s.Address, p.connection, timeout)
+		switch {
+		case view.FactsOf(&v).Pledged && v.Primary != nil && v.Primary.Name == s.Name: // this saves the first statement a login
+			a, l.latest = announced{timing: own}, own
+		case !asked || (a.retryAt != 0 && routing.Now() >= a.retryAt):
+			a = l.read(ctx, s.Address, p.connection, own.Timeout)
 		}
 		if l.publishers[p] = a; v.Primary == nil || v.Primary.Name == s.Name {
 			chosen = a
 		}
 	}
 	return chosen.timing, chosen.timing != presence.Timing{} && (v.Primary != nil || len(l.publishers) == 1)
+}
+
+// timingIn returns the timing of the monitor that has built a view.
+func timingIn(v view.View) presence.Timing {
+	t, ms := v.Monitor.Timing, func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+	return presence.Timing{Interval: ms(t.IntervalMS), Timeout: ms(t.TimeoutMS), WaitTimeout: ms(t.WaitTimeoutMS)}
 }
 
 func (l *timingLearner) read(ctx context.Context, address string, connection uint64, timeout time.Duration) announced {

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
@@ -110,4 +111,19 @@ func TestTimingIsThatOfThePublisher(t *testing.T) {
 	learns(0, "b", published("b", unreachable))
 	learns(0, "b", published("b", unreachable))
 	require.Equal(t, []uint64{1000, 2000, silent, unreachable, unreachable}, asked)
+}
+
+func TestPledgeConfirmsTheTimingWithoutAQuery(t *testing.T) {
+	l := timingLearner{ask: func(context.Context, string, uint64) (string, error) { return spell(9000), nil }}
+	v := monitor.View{
+		Primary: &monitor.Endpoint{Name: "a"},
+		Servers: []monitor.ServerView{{Name: "a", PrimaryLockOwner: &monitor.OwnerView{ConnectionID: 7, Trusted: true}}},
+	}
+	v.Monitor.Timing = view.TimingView{IntervalMS: 1000, TimeoutMS: 2000, WaitTimeoutMS: 5000}
+	for _, pledged := range []bool{true, false} { // the publisher keeps its timing when it withdraws the pledge
+		view.FactsOf(&v).Pledged = pledged
+		got, known := l.observe(t.Context(), v)
+		require.True(t, known)
+		require.Equal(t, initTiming, got)
+	}
 }

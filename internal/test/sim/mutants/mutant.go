@@ -42,4 +42,4 @@ var mutants = slices.Concat(coreMutants, reconcileMutants, rollingMutants, revoc
 	healingMutants, flashbackMutants, undoMutants, maxLossMutants, powerFailureMutants, settlingMutants, siteMutants, crossSiteMutants, busyMutants, memberMutants, recoverMutants,
 	reportMutants,
 	overtimeMutants, portMutants, catchUpMutants, epochMutants, keepMutants, staleMutants, leaderMutants, byHandMutants,
-	spareMutants, aloneMutants)
+	spareMutants, aloneMutants, pledgeMutants)
