@@ -9,17 +9,20 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/monitor/routing/internal/statement"
 )
 
-// commit follows a statement that may commit something under lossless semi-sync, from its sending to its confirmation. The zero
-// value stands for any other statement, and confirms at once.
+// commit follows a statement that needs the primary, from its sending to its confirmation. The zero value stands for any other
+// statement, and confirms at once.
 type commit struct {
 	c     *conn
 	rc    *realConn
 	query string
 	info  statement.Info
 	began time.Time
+	// lossless is set if the view showed lossless semi-sync at the sending.
+	lossless bool
 	// listed is set while the statement counts as unanswered.
 	listed bool
 	// owed is set if a check had to be put off until the rows have been read.
@@ -28,10 +31,10 @@ type commit struct {
 
 // watch is called just before a statement is sent.
 func (c *conn) watch(query string, info statement.Info) commit {
-	if info.Needs != statement.Primary || !c.real.pool.write || !c.r.state.Load().replication.Lossless {
+	if info.Needs != statement.Primary || !c.real.pool.write {
 		return commit{}
 	}
-	m := commit{c: c, rc: c.real, query: query, info: info}
+	m := commit{c: c, rc: c.real, query: query, info: info, lossless: c.r.state.Load().replication.Lossless}
 	if m.listed = m.mayCommit(); m.listed {
 		m.began = m.rc.node().checker.unanswered.add()
 	} else {
@@ -47,11 +50,36 @@ const commitStatement = "COMMIT"
 
 var commitInfo = statement.Classify(commitStatement)
 
-func (m *commit) mayCommit() bool {
-	return m.rc != nil && m.info.MayCommit(m.query, m.rc.inTransaction())
+// protected reports whether semi-sync is lossless, or was at the sending.
+func (m *commit) protected() bool {
+	return m.rc != nil && (m.lossless || m.c.r.state.Load().replication.Lossless)
 }
 
-// failed is called in place of confirm if the statement has returned an error.
+func (m *commit) mayCommit() bool {
+	return m.protected() && m.info.MayCommit(m.query, m.rc.inTransaction())
+}
+
+// suspect reports whether the reply, which has just arrived, has to be checked.
+func (m *commit) suspect() bool {
+	k := m.rc.node().checker
+	return m.c.r.state.Load().replication.Stalled || k.verdict.Load().Suspects(time.Since(k.unanswered.since(m.began)))
+}
+
+// refused is called in place of confirm if a statement has returned an error, and returns the error to pass on. An application
+// that repeats a write takes a duplicate key for the success of its first attempt, so that error needs a replica too.
+func (m *commit) refused(ctx context.Context, err error) error {
+	m.failed()
+	if codeOf(err) != sqlcode.DupEntry || !m.protected() || !m.suspect() {
+		return err
+	}
+	if doubt := m.rc.node().checker.await(ctx, m, []checkSession{spareSession, ownSession}); doubt != nil {
+		m.c.r.stats.unknown.Add(1)
+		return &openError{fmt.Errorf("server %s has a row with that key, which no replica may have: %w", m.rc.node().name, doubt)}
+	}
+	return err
+}
+
+// failed is refused for BEGIN and COMMIT.
 func (m *commit) failed() {
 	if !m.listed {
 		return
@@ -76,7 +104,7 @@ func (m *commit) confirm(ctx context.Context, wrote bool, sessions ...checkSessi
 	}
 	k := m.rc.node().checker
 	var err error
-	if m.owed || k.verdict.Load().Suspects(time.Since(k.unanswered.since(m.began))) {
+	if m.owed || m.suspect() {
 		err = k.await(ctx, m, sessions)
 	}
 	if m.owed = errors.Is(err, errPutOff); m.owed {

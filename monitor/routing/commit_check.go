@@ -33,8 +33,9 @@ const (
 )
 
 var (
-	errPutOff   = errors.New("the check needs the session, whose rows are still open")
-	errReplaced = errors.New("the server is no longer the primary")
+	errPutOff    = errors.New("the check needs the session, whose rows are still open")
+	errReplaced  = errors.New("the server is no longer the primary")
+	errTurnedOff = errors.New("semi-sync has been turned off")
 )
 
 // commitChecker applies the rule of package commits to one server. It has no goroutine: the callers whose commits are suspect
@@ -43,6 +44,8 @@ type commitChecker struct {
 	node       *Node
 	verdict    atomic.Pointer[commits.Verdict]
 	unanswered unanswered
+	// turnedOff is set if the server's last answer has shown settings that are not lossless.
+	turnedOff atomic.Bool
 
 	// turn guards the fields below. A mutex would stop the virtual time of an application's test.
 	turn    chan struct{}
@@ -61,6 +64,7 @@ func newCommitChecker(n *Node) *commitChecker {
 // await returns nil once the reply to a commit, which has just arrived, may be passed on.
 func (k *commitChecker) await(caller context.Context, m *commit, sessions []checkSession) error {
 	r, arrived := k.node.r, time.Now()
+	waited := arrived.Sub(m.began) >= k.verdict.Load().Path.Slow()
 	ctx, cancel := r.checkContext(caller)
 	defer cancel()
 	time.Sleep(time.Nanosecond) // a query covers only the replies of an earlier instant
@@ -83,6 +87,10 @@ func (k *commitChecker) await(caller context.Context, m *commit, sessions []chec
 			return fmt.Errorf("the check failed: %v", failure) //nolint:errorlint // database/sql repeats a statement after ErrBadConn
 		case replaced:
 			return errReplaced
+		case k.turnedOff.Load() && waited: // the replica may stay away for long
+			return errTurnedOff
+		case k.turnedOff.Load():
+			return nil // as for any commit of an asynchronous cluster
 		}
 		r.hurry()
 		since = time.Now()
@@ -129,6 +137,9 @@ func (k *commitChecker) refresh(ctx context.Context, since time.Time, m *commit,
 		replication = st.replication
 	}
 	replication.SemiSync = true // as in read
+	if st.replication.Stalled {
+		k.ledger.Distrust()
+	}
 	v := k.ledger.Settle(&replication)
 	k.verdict.Store(&v)
 	if v.Calm {
@@ -160,6 +171,7 @@ func (k *commitChecker) read(ctx context.Context, on checkSession, m *commit) er
 		k.ledger.Refuse(sent)
 	case err == nil:
 		// The commit began under lossless semi-sync. Whatever the settings are now, a count that has changed needs a replica.
+		k.turnedOff.Store(!status.Lossless)
 		status.Lossless, status.FellBack = true, false
 		k.ledger.Record(status, sent, time.Now())
 	case on == ownSession && classify(err) == failNone && s.IsValid() && ctx.Err() == nil:

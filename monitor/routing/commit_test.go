@@ -25,6 +25,8 @@ type semiSync struct {
 	mu sync.Mutex
 	// kills makes the commits end without an acknowledgement.
 	kills bool
+	// old makes the server count them as acknowledged, and off turns its semi-sync off.
+	old, off bool
 	// limit is that of the account's sessions, or zero.
 	limit                 int
 	checkErr              error
@@ -90,13 +92,16 @@ type semiSyncConn struct {
 
 func (c *semiSyncConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	_, text, _ := strings.Cut(query, " ")
+	if text == "duplicate" {
+		return nil, &mysql.MySQLError{Number: sqlcode.DupEntry}
+	}
 	if takes, err := time.ParseDuration(text); err == nil {
 		if takes > 0 && pauseFor(ctx, nil, takes) != nil {
 			c.dead = true
 			return nil, ctx.Err()
 		}
 		c.server.set(func() {
-			if c.server.logged++; c.server.kills {
+			if c.server.logged++; c.server.kills && !c.server.old {
 				c.server.no++
 			} else {
 				c.server.yes++
@@ -120,9 +125,10 @@ func (c *semiSyncConn) QueryContext(ctx context.Context, query string, args []dr
 			{prefix + "yes_tx", s.yes}, {prefix + "no_tx", s.no},
 		}}, s.checkErr
 	case strings.HasPrefix(query, "SELECT @@version"):
+		version, enabled := map[bool]string{false: "11.8.9-MariaDB", true: "10.5.29-MariaDB"}[s.old], map[bool]int{false: 1, true: 0}[s.off]
 		return &tableRows{
 			[]string{"version", "enabled", "timeout", "wait_point", "wait_no_replica", "logged"},
-			[][]driver.Value{{"11.8.9-MariaDB", 1, 1 << 40, "AFTER_SYNC", 1, fmt.Sprint("0-1-", s.logged)}},
+			[][]driver.Value{{version, enabled, 1 << 40, "AFTER_SYNC", 1, fmt.Sprint("0-1-", s.logged)}},
 		}, nil
 	}
 	return c.stubConn.QueryContext(ctx, query, args)
@@ -155,6 +161,7 @@ func TestKilledCommit(t *testing.T) {
 		"a replica receives it":      {then: (*semiSync).replicate, confirmed: true, after: later},
 		"a later commit is accepted": {then: func(s *semiSync) { s.set(func() { s.yes++ }) }, confirmed: true, after: later},
 		"the sessions are lost":      {then: func(s *semiSync) { s.set(func() { s.checkErr = driver.ErrBadConn }) }, after: later},
+		"semi-sync is turned off":    {then: func(s *semiSync) { s.set(func() { s.off = true }) }, after: later},
 		"the router is closed":       {then: func(s *semiSync) { _ = s.Close() }, after: later},
 		"a failover":                 {then: func(s *semiSync) { s.view.Primary = "s2"; s.replicate() }, after: later},
 		"a switchover":               {then: func(s *semiSync) { s.hold(); s.endHold("s2") }, confirmed: true, after: later},
@@ -200,6 +207,64 @@ func TestQuickCommitThatJoinsAKilledGroup(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestWritesGoOnWhenAPairTurnsAsynchronous(t *testing.T) {
+	withSemiSync(t, func(t *testing.T, s *semiSync) {
+		s.kills, s.off = true, true
+		began := time.Now()
+		require.ErrorIs(t, s.write(t.Context(), time.Second), ErrOutcomeUnknown)
+		require.NoError(t, s.write(t.Context(), time.Millisecond))
+		require.Less(t, time.Since(began), time.Second+commits.SlowReply)
+	})
+}
+
+func TestDuplicateKeyDoesNotVouchForAKilledCommit(t *testing.T) {
+	withSemiSync(t, func(t *testing.T, s *semiSync) {
+		repeat := func() error {
+			_, err := s.Primary().ExecContext(t.Context(), "INSERT duplicate")
+			return err
+		}
+		require.EqualValues(t, sqlcode.DupEntry, codeOf(repeat()))
+		require.Zero(t, s.asks)
+
+		s.kills = true
+		require.ErrorIs(t, s.write(t.Context(), time.Second), ErrOutcomeUnknown)
+		err := repeat()
+		require.ErrorIs(t, err, ErrOutcomeUnknown)
+		require.Zero(t, codeOf(err))
+		s.replicate()
+		require.EqualValues(t, sqlcode.DupEntry, codeOf(repeat()))
+	})
+}
+
+func TestStallThatOnlyTheViewShows(t *testing.T) {
+	for name, old := range map[string]bool{"the server counts kills": false, "it counts them as acknowledged": true} {
+		t.Run(name, func(t *testing.T) {
+			withSemiSync(t, func(t *testing.T, s *semiSync) {
+				s.kills, s.old, s.view.replication.Stalled = true, old, true
+				s.show()
+				require.ErrorIs(t, s.write(t.Context(), time.Millisecond), ErrOutcomeUnknown)
+
+				s.set(func() { s.kills = false })
+				s.replicate()
+				defer time.AfterFunc(2*time.Second, s.replicate).Stop() // the next probe
+				require.NoError(t, s.write(t.Context(), time.Second))
+				s.asks = 0
+				require.NoError(t, s.write(t.Context(), time.Millisecond))
+				require.Zero(t, s.asks, "the stall is over")
+			})
+		})
+	}
+}
+
+func TestSemiSyncThatTheViewShowsLate(t *testing.T) {
+	withSemiSync(t, func(t *testing.T, s *semiSync) {
+		s.kills, s.view.replication.Lossless = true, false
+		s.show()
+		defer time.AfterFunc(time.Second, s.replicate).Stop()
+		require.ErrorIs(t, s.write(t.Context(), time.Minute), ErrOutcomeUnknown)
+	})
 }
 
 func TestQuickCommitsAreNotChecked(t *testing.T) {

@@ -432,8 +432,7 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 		if err == nil {
 			return c.queried(ctx, m, rows, info)
 		}
-		m.failed()
-		if again, err := c.failed(ctx, err, query); !again {
+		if again, err := c.failed(ctx, m.refused(ctx, err), query); !again {
 			return nil, err
 		}
 	}
@@ -454,8 +453,7 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 		if err == nil {
 			return c.executed(ctx, &m, res)
 		}
-		m.failed()
-		if again, err := c.failed(ctx, err, query); !again {
+		if again, err := c.failed(ctx, m.refused(ctx, err), query); !again {
 			return nil, err
 		}
 	}

@@ -24,7 +24,9 @@ func (r *Router) apply(v View) {
 	now := Now()
 	r.viewed.Store(int64(now))
 	next := &state{primaryAt: -1, reason: v.Reason, last: old.last, draining: v.Drain != nil && v.Drain.Hold}
-	next.replication = v.replication
+	if next.replication = v.replication; v.Primary == "" { // a statement may just have been admitted
+		next.replication.Lossless = old.replication.Lossless
+	}
 	var servers []Server
 	servers, next.omitted = r.selectServers(v, old.last)
 	kept := map[string]*Node{}

@@ -23,7 +23,8 @@ type retrying struct {
 // RetryUnknown makes Retry and Write begin again even where the commit may have been
 // carried out: for transactions that do no harm when done twice, such as those that
 // first insert a unique key that was chosen before the first attempt. Looking whether the
-// write was done is not enough: a commit that waits for its acknowledgement is invisible.
+// write was done is not enough: a commit that waits for its acknowledgement is invisible, and one that is
+// visible may be on no replica.
 // With this option, an earlier attempt may have committed whatever the error is.
 // examples/sqlx/once.go shows the method.
 func RetryUnknown() RetryOption { return func(o *retrying) { o.unknown = true } }

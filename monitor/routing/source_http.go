@@ -77,6 +77,9 @@ func FromURL(cfg URLConfig) (Source, error) {
 		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") || u.RawQuery != "" {
 			return nil, fmt.Errorf("routing: URL %d is not a valid lockstepd URL: use the form http://10.0.0.1:8990", i+1)
 		}
+		if _, hasPassword := u.User.Password(); u.User != nil && !hasPassword { // errors hide only a password
+			return nil, fmt.Errorf("routing: URL %d has a user without a password: remove the part before the @", i+1)
+		}
 		urls[i] = strings.TrimRight(text, "/")
 	}
 	cfg.URLs = urls

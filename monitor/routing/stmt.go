@@ -116,8 +116,7 @@ func (s *stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (drive
 		if err == nil {
 			return s.c.executed(ctx, &m, res)
 		}
-		m.failed()
-		if again, err := s.c.failed(ctx, err, s.query); !again {
+		if again, err := s.c.failed(ctx, m.refused(ctx, err), s.query); !again {
 			return nil, err
 		}
 	}
@@ -137,8 +136,7 @@ func (s *stmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driv
 		if err == nil {
 			return s.c.queried(ctx, m, rows, s.info)
 		}
-		m.failed()
-		if again, err := s.c.failed(ctx, err, s.query); !again {
+		if again, err := s.c.failed(ctx, m.refused(ctx, err), s.query); !again {
 			return nil, err
 		}
 	}

@@ -31,7 +31,7 @@ type View struct {
 
 	// readLeaseEnd is from when on statements for the primary wait, because it may have been replaced; zero for Until.
 	readLeaseEnd time.Duration
-	// replication is about the primary. Commits are checked only if it is lossless.
+	// replication is about the primary. Commits are checked only if it is lossless, and so never with a program's own Source.
 	replication commits.Replication
 }
 

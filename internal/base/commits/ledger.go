@@ -1,6 +1,7 @@
 package commits
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"time"
@@ -87,6 +88,16 @@ func (l *Ledger) Record(c Status, sent, answered time.Time) {
 	case trouble && sent.Sub(l.troubleSince) >= l.Path.Stall():
 		l.stalled, l.distrust = true, l.distrust || !c.CountsKills && c.Waiting > 0
 	}
+}
+
+// Distrust takes in a stall that the probes have shown to a caller who was not reading the counters meanwhile. If the server
+// does not count kills, the last reading may have some among its acknowledgements.
+func (l *Ledger) Distrust() {
+	if l.last.CountsKills || !l.last.Lossless {
+		return
+	}
+	l.distrust, l.lastKill = true, new(l.last)
+	l.doubt = cmp.Or(l.doubt, l.lastKill)
 }
 
 // recount moves the acknowledgements that may have been kills to the other counter.

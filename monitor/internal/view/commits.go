@@ -24,12 +24,14 @@ func (v View) ReplicationOf(primary ServerView, now time.Time, before *commits.R
 		r.Logged, r.LoggedAt = logged, now.Add(-time.Duration(primary.ProbeAgeMS+1)*time.Millisecond)
 	}
 	// An application's account may lack the privilege to see any channel.
-	blind := !slices.ContainsFunc(v.Servers, func(s ServerView) bool { return len(s.Replication) > 0 })
+	mayBeReplica := func(s ServerView) bool { return s.Name != primary.Name && s.ReadOnly != nil && *s.ReadOnly }
+	blind := slices.ContainsFunc(v.Servers, mayBeReplica) &&
+		!slices.ContainsFunc(v.Servers, func(s ServerView) bool { return len(s.Replication) > 0 })
 	for _, s := range v.Servers {
 		if s.SemiSync != nil && !s.SemiSync.Replica && !s.SemiSync.Acknowledges { // as evidence.MayAcknowledge
 			continue // a failover may give up what only an asynchronous replica has
 		}
-		if blind && s.Name != primary.Name && s.ReadOnly != nil && *s.ReadOnly {
+		if blind && mayBeReplica(s) {
 			if applied, err := parsePosition(s.CurrentPos); err == nil {
 				r.AddApplied(applied, s.ServerID)
 			}
@@ -40,6 +42,9 @@ func (v View) ReplicationOf(primary ServerView, now time.Time, before *commits.R
 				r.Received = append(r.Received, gtid.Progress{Received: received, Applied: gtid.PositionOfSet(executed)}.Have())
 			}
 		}
+	}
+	if !blind {
+		r.NoteStall(before)
 	}
 	return r
 }
