@@ -15,8 +15,10 @@
 // # Names
 //
 // The rows of the table use the monitors' names, which a DSN does not have. Addresses cannot stand in for those names, because a
-// host has many spellings. Each server's own copy of the table has the row "stamp" with the name of that server. If a server has
-// no stamp, or the same stamp as another server, it gets every mark that belongs to no identified server.
+// host has many spellings. Each server's own copy of the table has the row "stamp" with the name of that server. A clone or a
+// restored backup has its donor's stamp until the rebuild has ended. The donor keeps its name if the reader has seen the other
+// server's stamp change; otherwise both are in doubt, as is a server without a stamp. A server in doubt counts as drained while
+// there is a mark that may be its own. It gets no new readers, but no session is cut for what may be another server's mark.
 //
 // A DSN does not name the cluster either, and a restored backup can leave the rows of another cluster in the table. The rows that
 // count are those of the cluster that has written last.

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/locks"
 )
@@ -48,6 +49,18 @@ type Sight struct {
 	holder   uint64
 	status   presence.Status
 	operates bool
+	failure  failure
+}
+
+// failure describes the looks that have failed since a Sight. The zero value means none.
+type failure struct {
+	// at and replicates are those of the last look.
+	at         time.Duration
+	replicates bool
+	happened   bool
+	// errors counts the server's errors, of which code is the last. A lost answer is none.
+	errors int
+	code   uint16
 }
 
 // row is a row of the state table.
@@ -61,7 +74,21 @@ type row struct {
 
 // Due reports whether to look at a server again. A server that has begun to replicate may be in the middle of a flashback.
 func (c Config) Due(last Sight, now time.Duration, replicates bool) bool {
-	return last.table == unread || now-last.at >= c.Interval*3/4 || replicates && !last.replicates
+	if last.table == unread && last.failure.errors == 0 {
+		return true
+	}
+	at, replicated := last.at, last.replicates
+	if f := last.failure; f.happened {
+		at, replicated = f.at, f.replicates
+	}
+	expires := c.expired(last, now) && !c.expired(last, at) // one failed look must not move the reads
+	return now-at >= c.Interval*3/4 || expires || replicates && !replicated
+}
+
+// expired reports whether a sight is too old to rely on. It outlasts one failed look. The tick of the second can come a little
+// before two intervals have passed.
+func (c Config) expired(s Sight, now time.Duration) bool {
+	return s.table == unread || now-s.at > c.Interval*7/4
 }
 
 // Look is one reading of a server. Until it is Done, the caller sends the statement of Next, and gives the answer to Take.
@@ -69,7 +96,7 @@ type Look struct {
 	config Config
 	last   Sight
 	sight  Sight
-	// failed is set if there is no result.
+	// failed is set if there is no result. last then has the failure.
 	done, failed bool
 }
 
@@ -91,6 +118,9 @@ func (l *Look) Patience(probe time.Duration) time.Duration {
 	if l.last.table == unread {
 		return limit + max(l.config.Interval, limit)
 	}
+	if l.last.failure.happened { // only the server's own timeout tells a locked table from a lost answer
+		return 2 * limit
+	}
 	return limit + min(probe, limit)
 }
 
@@ -110,7 +140,7 @@ func (l *Look) Next() string {
 // Take takes the answer to the last statement. code is the number of the server's error, if err is such an error.
 func (l *Look) Take(t sqlrows.Table, code uint16, err error) {
 	switch s := &l.sight; {
-	case statetable.Denied(code):
+	case statetable.Denied(code) || code == sqlcode.ColumnAccessDenied:
 		s.table, s.account = denied, l.last.account
 		l.done = s.account != ""
 		return
@@ -119,6 +149,11 @@ func (l *Look) Take(t sqlrows.Table, code uint16, err error) {
 		return
 	case err != nil:
 		l.done, l.failed = true, true
+		f := &l.last.failure
+		f.at, f.replicates, f.happened = s.at, s.replicates, true
+		if code != 0 {
+			f.errors, f.code = f.errors+1, code
+		}
 		return
 	case s.table == unread:
 		s.table, s.rows = found, parseRows(&t, s.at)
@@ -134,7 +169,7 @@ func (l *Look) Take(t sqlrows.Table, code uint16, err error) {
 	}
 }
 
-// Sight returns the result, or the previous one if the server has not answered.
+// Sight returns the result, or the previous one if the look has failed.
 func (l *Look) Sight() Sight {
 	if !l.done || l.failed {
 		return l.last

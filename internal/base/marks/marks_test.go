@@ -2,6 +2,7 @@ package marks
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -58,23 +59,96 @@ func TestStoredMarks(t *testing.T) {
 		"a suspect":                     {stamped("s2", set("suspects", `["s3"]`, 1)), stamped("s3"), [2]replica.Problems{0, d}},
 		"unlogged rows":                 {stamped("s2"), stamped("s3", set("unlogged", `{"s3":["rows"]}`, 1)), [2]replica.Problems{0, d}},
 		"which a monitor has judged":    {stamped("s2"), knowing, [2]replica.Problems{}},
-		"no stamp":                      {stamped("s2", s3), stamped(""), [2]replica.Problems{0, m}},
+		"no stamp":                      {stamped("s2", s3), stamped(""), [2]replica.Problems{0, d}},
 		"no stamp, and a matched mark":  {stamped("s3", s3), stamped(""), [2]replica.Problems{m, 0}},
-		"a copied stamp":                {stamped("s2", s3), stamped("s2"), [2]replica.Problems{m, m}},
+		"a copied stamp":                {stamped("s2", s3), stamped("s2"), [2]replica.Problems{d, d}},
 		"a server outside the DSN":      {stamped("s1", s3), stamped("s2"), [2]replica.Problems{}},
 		"a backup of another cluster":   {stamped("s2", set("primary", "{}", 1), otherName), stamped("s3"), [2]replica.Problems{}},
 		"or of one with the same name":  {stamped("s2", set("primary", "{}", 1), otherID), stamped("s3"), [2]replica.Problems{}},
-		"a server that lacks the table": {stamped("s2", s3), Sight{table: missing}, [2]replica.Problems{0, m}},
+		"a server that lacks the table": {stamped("s2", s3), Sight{table: missing}, [2]replica.Problems{0, d}},
 	} {
 		require.Equal(t, []Verdict{{Problems: c.want[0]}, {Problems: c.want[1]}}, judge(&Memory{}, 0, c.first, c.second), name)
+	}
+}
+
+func TestCopiedStamp(t *testing.T) {
+	const d, r = replica.Drained, replica.Rebuilding
+	rebuild := set("rebuild s3", `{"phase":"copying"}`, 1)
+	donor, target, copied := stamped("s2", rebuild), stamped("s3"), stamped("s2")
+	drained := stamped("s2", set("server s2", `{"drain":true}`, 1))
+	type look struct {
+		donor, target Sight
+		want          [2]replica.Problems
+	}
+	for name, looks := range map[string][]look{
+		"a clone": {
+			{donor, target, [2]replica.Problems{0, r}}, {donor, copied, [2]replica.Problems{0, d}},
+			{donor, copied, [2]replica.Problems{0, d}}, {donor, target, [2]replica.Problems{0, r}},
+		},
+		"emptied first":          {{donor, Sight{table: missing}, [2]replica.Problems{0, d}}, {donor, copied, [2]replica.Problems{0, d}}},
+		"the copy is read first": {{Sight{}, donor, [2]replica.Problems{d, 0}}, {donor, donor, [2]replica.Problems{d, d}}},
+		"an address has moved":   {{drained, target, [2]replica.Problems{d, 0}}, {drained, copied, [2]replica.Problems{d, d}}},
+	} {
+		var m Memory
+		for i, l := range looks {
+			v := judge(&m, time.Duration(i), l.donor, l.target)
+			require.Equal(t, l.want, [2]replica.Problems{v[0].Problems, v[1].Problems}, "%s, look %d", name, i)
+		}
+	}
+}
+
+// lookAt is a look that gets an error with a number, or a table if the number is zero.
+func lookAt(last Sight, now time.Duration, code uint16) Sight {
+	look := config.Look(last, now, true, locks.Lock{})
+	if code != 0 {
+		look.Take(sqlrows.Table{}, code, errors.New("a value"))
+	}
+	for !look.Done() {
+		look.Take(sqlrows.Table{Columns: []string{"account", "announced"}, Rows: [][]*string{{new("app@%"), new("")}}}, 0, nil)
+	}
+	return look.Sight()
+}
+
+func TestLastingError(t *testing.T) {
+	const second = time.Second
+	for name, s := range map[string]Sight{"never read": {}, "read before": stamped("s2")} {
+		s = lookAt(s, 2*second, sqlcode.StatementTimeout)
+		require.False(t, config.Due(s, 2*second+second/2, true), name)
+		require.True(t, config.Due(s, 3*second, true), name)
+		require.Equal(t, []Verdict{{Unseen: true}}, judge(&Memory{}, 2*second, s), "%s: the server may only be busy", name)
+
+		s = lookAt(s, 3*second, sqlcode.StatementTimeout)
+		v := judge(&Memory{}, 3*second, s)[0]
+		require.True(t, v.Unseen, name)
+		require.Contains(t, v.Advice, "error 1969", name)
+		require.NotContains(t, v.Advice, "a value", name)
+
+		s = lookAt(s, 4*second, 0)
+		require.Equal(t, []Verdict{{}}, judge(&Memory{}, 4*second, s), name)
+		require.Empty(t, judge(&Memory{}, 6*second, lookAt(s, 6*second, sqlcode.StatementTimeout))[0].Advice, name)
+	}
+	require.Contains(t, judge(&Memory{}, 0, lookAt(Sight{}, 0, sqlcode.ColumnAccessDenied))[0].Advice, "GRANT SELECT")
+}
+
+// Ticks come at most an interval apart, and sooner whenever something wakes the loop.
+func TestOneFailedLookMovesNoReads(t *testing.T) {
+	for gap := config.Interval / 100; gap <= config.Interval; gap += config.Interval / 100 {
+		s, looks := lookAt(Sight{}, 0, 0), 0
+		for now := gap; now < 10*config.Interval; now += gap {
+			if config.Due(s, now, true) {
+				s = lookAt(s, now, []uint16{sqlcode.StatementTimeout, 0}[looks%2])
+				looks++
+			}
+			require.False(t, judge(&Memory{}, now, s)[0].Unseen, "at %v, with a tick every %v", now, gap)
+		}
 	}
 }
 
 func TestUnseenMarks(t *testing.T) {
 	one := func(now time.Duration, s Sight) Verdict { return judge(&Memory{}, now, s)[0] }
 	require.Equal(t, Verdict{Unseen: true}, one(0, Sight{}))
-	require.Equal(t, Verdict{}, one(2*time.Second, stamped("s2")))
-	require.Equal(t, Verdict{Unseen: true}, one(2*time.Second+1, stamped("s2")))
+	require.Equal(t, Verdict{}, one(1750*time.Millisecond, stamped("s2")))
+	require.Equal(t, Verdict{Unseen: true}, one(2*time.Second-time.Millisecond, stamped("s2")), "the second tick can be early")
 
 	noTable := Sight{table: missing, status: presence.Status{Known: true}, operates: true}
 	require.Contains(t, one(0, noTable).Advice, "lockstepURL", "a flashback may be stored in another schema")
@@ -114,7 +188,8 @@ func TestLook(t *testing.T) {
 
 	look = config.Look(refused, time.Second, true, held)
 	look.Take(sqlrows.Table{}, 0, context.DeadlineExceeded)
-	require.Equal(t, refused, look.Sight(), "a lost answer renews nothing")
+	require.Equal(t, refused.at, look.Sight().at, "a lost answer renews nothing")
+	require.Equal(t, 2*config.Limit(), config.Look(look.Sight(), 2*time.Second, true, held).Patience(0), "the table may be locked")
 
 	require.False(t, config.Due(stamped("s2"), time.Millisecond, false))
 	require.True(t, config.Due(stamped("s2"), time.Millisecond, true), "it has begun to replicate")

@@ -1,6 +1,7 @@
 package marks
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -23,8 +24,15 @@ type Verdict struct {
 	Advice string
 }
 
-// Memory keeps the announcements, which vanish with their monitor. The zero value is ready for use.
-type Memory struct{ announced map[string]announcement }
+// Memory keeps the announcements, which vanish with their monitor, and the stamps, which a copy of the data overwrites. The zero
+// value is ready for use.
+type Memory struct {
+	announced map[string]announcement
+	claims    map[string]claim
+}
+
+// lastingErrors is the number of errors in a row that get advice. A busy server can cause a single timeout.
+const lastingErrors = 2
 
 type announcement struct {
 	problems replica.Problems
@@ -38,20 +46,23 @@ type announcement struct {
 func (m *Memory) Judge(c Config, servers []Server, now time.Duration) []Verdict {
 	m.remember(servers)
 	table, out := merge(servers), make([]Verdict, len(servers))
+	ids := m.identify(servers, table.stamps, now)
 	anyTable := slices.ContainsFunc(servers, func(s Server) bool { return s.Sight.table == found })
 	for i, s := range servers {
 		a, announced := m.announced[s.Name]
-		set, damaged := table.marksOf(i, s.Name)
+		set, damaged := table.marksOf(ids, i, s.Name)
 		v := Verdict{Problems: a.problems | set}
 		if damaged && !s.Sight.status.Known { // a monitor knows better: the primary may have the same rows
 			v.Problems |= replica.Drained
 		}
 		// A monitor that cannot operate begins no rebuild, and writes no table.
 		allAnnounced := announced && (!a.operates || c.Schema == NoTable)
-		switch {
+		switch expired := c.expired(s.Sight, now); {
+		case expired && s.Sight.failure.errors >= lastingErrors:
+			v.Unseen, v.Advice = true, errorAdvice(c.Schema, s.Sight.failure.code)
 		case s.Sight.table == denied:
 			v.Unseen, v.Advice = true, grantAdvice(c.Schema, s.Sight.account)
-		case s.Sight.table == unread || now-s.Sight.at > 2*c.Interval:
+		case expired:
 			v.Unseen = true
 		case !anyTable && !allAnnounced:
 			v.Unseen, v.Advice = true, tableAdvice(c.Schema)
@@ -97,6 +108,12 @@ func grantAdvice(schema, account string) string {
 	table := statetable.Table{Schema: schema}
 	grant := "GRANT SELECT ON " + table.QuotedSchema() + ".* TO " + account
 	return "the account may not read " + table.String() + "; run on the primary: " + grant
+}
+
+// errorAdvice has only the number, because the server's message can quote a row.
+func errorAdvice(schema string, code uint16) string {
+	return fmt.Sprintf("reading %s on a replica keeps failing with error %d; end any session that locks the table there, "+
+		"or select from the table with this account to see the cause", statetable.Table{Schema: schema}, code)
 }
 
 func tableAdvice(schema string) string {

@@ -14,8 +14,8 @@ type stored struct {
 	// set and damaged are by the monitors' name of a server.
 	set     map[string]replica.Problems
 	damaged map[string]bool
-	// members has that name for each of the reader's servers; "" if it is in doubt.
-	members []string
+	// stamps has the name in the stamp of each of the reader's servers; "" for none.
+	stamps []string
 }
 
 func merge(servers []Server) stored {
@@ -32,12 +32,7 @@ func merge(servers []Server) stored {
 			}
 		}
 	}
-	t := stored{set: map[string]replica.Problems{}, damaged: map[string]bool{}, members: slices.Clone(stamps)}
-	for i, name := range stamps {
-		if first := slices.Index(stamps, name); first != i { // one server has a copy of the other's data
-			t.members[first], t.members[i] = "", ""
-		}
-	}
+	t := stored{set: map[string]replica.Problems{}, damaged: map[string]bool{}, stamps: stamps}
 	for _, r := range newest {
 		t.add(r)
 	}
@@ -91,14 +86,20 @@ func decode[T any](r row) T {
 	return v
 }
 
-// marksOf returns the marks of server i, which the reader may know by the monitors' name.
-func (t stored) marksOf(i int, ownName string) (set replica.Problems, damaged bool) {
+// marksOf returns the marks of server i, which the reader may know by the monitors' name. A mark that may be another server's
+// counts as a drain, which cuts no session.
+func (t stored) marksOf(ids []identity, i int, ownName string) (set replica.Problems, damaged bool) {
+	id := ids[i]
+	is := func(name string) bool { return name == ownName || id.certain && name == id.member }
 	mayBe := func(name string) bool {
-		return name == ownName || name == t.members[i] || t.members[i] == "" && !slices.Contains(t.members, name)
+		return is(name) || !id.certain && (name == id.member || !slices.Contains(ids, identity{member: name, certain: true}))
 	}
 	for name, p := range t.set {
-		if mayBe(name) {
+		switch {
+		case is(name):
 			set |= p
+		case p != 0 && mayBe(name):
+			set |= replica.Drained
 		}
 	}
 	for name := range t.damaged {
