@@ -25,7 +25,7 @@ func TestSwitchoverSendsThePasswordOnlyWhereNeeded(t *testing.T) {
 	awaitOmission := func(target string) {
 		until(t, m, 10*time.Second, "s3 would keep its password", func(monitor.View) bool {
 			reply, err := m.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: target, DryRun: true})
-			return err == nil && strings.Contains(reply.Text, "send password if refused")
+			return err == nil && strings.Contains(reply.Text, "send the password if the login is refused")
 		})
 	}
 	// switchover returns the names of the steps that have sent a password to s3.
@@ -35,7 +35,7 @@ func TestSwitchoverSendsThePasswordOnlyWhereNeeded(t *testing.T) {
 		unwarned(t, rec)
 		until(t, m, 5*time.Second, "s3 follows", allOf(offers(command.Server), replicates("s3", command.Server)))
 		for _, st := range rec.Steps {
-			if st.Server == "s3" && strings.Contains(st.Statement, "MASTER_PASSWORD") && !strings.HasPrefix(st.Detail, "not sent") {
+			if st.Server == "s3" && strings.Contains(st.Statement, "MASTER_PASSWORD") {
 				sent = append(sent, st.Name)
 			}
 		}
@@ -54,7 +54,7 @@ func TestSwitchoverSendsThePasswordOnlyWhereNeeded(t *testing.T) {
 		ticksLater(t, m, 2, func(monitor.View) {})
 		awaitOmission(command.Server)
 		primary.MustExec(t, alter+" IDENTIFIED BY '"+testdb.ReplPassword+"'")
-		require.Equal(t, []string{"send password if refused"}, switchover(command))
+		require.Equal(t, []string{"send password"}, switchover(command))
 	}
 
 	// After a rotation, the connected s3 has the former password.

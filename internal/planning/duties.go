@@ -147,7 +147,7 @@ func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step,
 	}
 	switch {
 	case d.HasPassword && err == nil:
-		return b.withSendPassword(steps, r)
+		return b.withPassword(steps, r)
 	case d.Demoted && in.Kind == string(operation.Switchover): // its events were disabled before the promotion
 		steps = append(steps, b.demotionSQL(s)...)
 	case d.Demoted:

@@ -113,10 +113,8 @@ func (w *switchoverPlanner) repointFirstFollower(d reconcile.Duty) (follow follo
 	if err != nil {
 		return follow, err
 	}
-	for _, st := range steps {
-		if _, sends := st.action.(sendPassword); sends {
-			follow.password = &st
-		}
+	if confirmation, sends := steps[len(steps)-1].action.(confirmLogin); sends {
+		follow.password = &confirmation.password
 	}
 	change, _ := steps[0].action.(statement)
 	change.async, change.tookEffect = true, nil // a later step waits for the effect

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -23,7 +22,7 @@ type firstFollower struct {
 	// pointedAt is when its channel to the target was first seen; zero until then.
 	pointedAt time.Duration
 	// password is that of followFirst, until it has been sent.
-	password *Step
+	password *resend
 	// resending is set if that statement has had no answer, so that the channel may still show the earlier refusal.
 	resending bool
 }
@@ -105,8 +104,8 @@ func (l followerLevel) poll(x *execution) result {
 // followFirst is the kind of step that repoints a first follower.
 type followFirst struct {
 	statement
-	// password is the sendPassword step if the statement leaves the password out; otherwise nil.
-	password *Step
+	// password is set if the statement leaves the password out.
+	password *resend
 }
 
 func (followFirst) poll(x *execution) result {
@@ -199,19 +198,10 @@ func (followerConnected) send(x *execution) result {
 	r := x.run
 	k := slices.IndexFunc(r.firstFollowers, func(f firstFollower) bool { return f.needsPassword(x.c, r.Plan.To) })
 	f := &r.firstFollowers[k]
-	step := *f.password
-	change, _ := step.action.(sendPassword)
-	r.journal.begin(x.s, step)
-	return result{status: requested, call: change.call(step), answered: func(x *execution, a Answer) result {
+	return f.password.request(x, func(a Answer) {
 		f.note(x, a)
 		f.password, f.resending, x.lane.attempt.began = nil, a.Err != nil && !a.Known, x.s.Now()
-		if a.Err != nil {
-			r.journal.finish(x.s, step, operation.Warned, a.Err.Error())
-		} else {
-			r.journal.finish(x.s, step, operation.Done, "")
-		}
-		return result{status: busy}
-	}}
+	})
 }
 
 // giveUpConnecting undoes a switchover whose first followers cannot connect. It blames the path only if the target still runs.

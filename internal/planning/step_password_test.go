@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -60,14 +61,19 @@ func TestRefusedReplicaGetsThePassword(t *testing.T) {
 		// needs is the number of passwords that s3 must get before s2 lets it in.
 		needs, sent int
 		lost        bool
+		// unreachable is how long s3 first has another error.
+		unreachable time.Duration
 		want        string
 	}{
-		"right guess":                  {want: operation.Done},
-		"right guess, after promotion": {force: true, want: operation.Done},
-		"first follower":               {needs: 1, sent: 1, want: operation.Done},
-		"after the promotion":          {force: true, needs: 1, sent: 1, want: operation.Done},
-		"refused again":                {needs: 9, sent: 2, want: operation.Undone},
-		"no answer, so no rollback":    {needs: 9, sent: 1, lost: true, want: operation.Undone},
+		"right guess":                       {want: operation.Done},
+		"right guess, after promotion":      {force: true, want: operation.Done},
+		"first follower":                    {needs: 1, sent: 1, want: operation.Done},
+		"after the promotion":               {force: true, needs: 1, sent: 1, want: operation.Done},
+		"another error first":               {force: true, unreachable: 10 * time.Second, needs: 1, sent: 1, want: operation.Done},
+		"refused again after the promotion": {force: true, needs: 9, sent: 1, want: operation.Done},
+		"no answer after the promotion":     {force: true, needs: 9, sent: maxAttempts, lost: true, want: operation.Done},
+		"refused again":                     {needs: 9, sent: 2, want: operation.Undone},
+		"no answer, so no rollback":         {needs: 9, sent: 1, lost: true, want: operation.Undone},
 	} {
 		f := newFake(t, server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges, loginAs("repl")))
 		c, r := f.look(), Request{Kind: operation.Switchover, To: "s2", Force: x.force}
@@ -81,16 +87,18 @@ func TestRefusedReplicaGetsThePassword(t *testing.T) {
 		}
 		f.rule(rule{server: "s3", sql: "MASTER_PASSWORD", effect: true, answer: answer, before: func() { sent++ }})
 		run := Start("op-1", plan, policy(), r, f)
-		for !run.Ended() {
+		for began := f.at; !run.Ended(); {
 			c = f.look()
 			if link := c.linkFrom(2, 1); link != nil && sent < x.needs {
-				refusedLogin(link)
+				if refusedLogin(link); f.at-began < x.unreachable {
+					link.IOErrno = sqlcode.ConnHostError
+				}
 			}
 			f.at += run.Advance(t.Context(), c, f)
 		}
 		require.Equal(t, x.want, run.Record.Outcome, "%s: %s", name, run.Record.Detail)
 		require.Equal(t, x.sent, sent, name)
-		if x.want == operation.Done {
+		if x.want == operation.Done && x.sent == x.needs {
 			require.Empty(t, run.Record.Warnings, name)
 		}
 	}
@@ -101,14 +109,32 @@ func TestNextMonitorSendsARefusedPassword(t *testing.T) {
 	for name, x := range map[string]struct {
 		received string
 		want     status
-	}{"nothing received": {"0-1-100", due}, "relay log is needed": {"0-1-101", completed}} {
+	}{"nothing received": {"0-1-100", due}, "relay log is needed": {"0-1-101", waiting}} {
 		f := newFake(t, server(1), replica(2, 1))
 		c := cluster(server(1), replica(2, 1, loginAs("repl"), link(refusedLogin), received(x.received)))
 		duty := reconcile.Duty{Server: "s2", Task: reconcile.Confirm, HasPassword: true}
 		steps, err := builder{planner: newPlanner(c, policy()), resumes: true}.dutySteps(reconcile.Intent{To: "s1"}, duty)
 		require.NoError(t, err)
-		require.Contains(t, steps[0].Statement, "MASTER_PASSWORD")
 		run := Start("op-1", Plan{Kind: operation.Switchover, To: "s1"}, policy(), Request{}, f)
 		require.Equal(t, x.want, run.poll(t.Context(), c, f, &lane{steps: steps, followUp: true}).status, name)
 	}
+}
+
+func TestKeptPasswordAddsNoWait(t *testing.T) {
+	t.Parallel()
+	took := func(current ...string) time.Duration {
+		f := newFake(t, server(1, strong), replica(2, 1, acknowledges), replica(3, 1, acknowledges, loginAs("repl")))
+		c, r := f.look(), Request{Kind: operation.Switchover, To: "s2", Force: true}
+		c.CurrentLogins = current
+		plan, err := planned(c, policy(), r)
+		require.NoError(t, err)
+		for run := Start("op-1", plan, policy(), r, f); !run.Ended(); {
+			if c = f.look(); c.linkFrom(2, 1) != nil {
+				down(&c.Servers[2])
+			}
+			f.at += run.Advance(t.Context(), c, f)
+		}
+		return f.at
+	}
+	require.Equal(t, took(), took("s3"), "s3 freezes once it is repointed")
 }
