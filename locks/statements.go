@@ -174,8 +174,8 @@ func take(ctx context.Context, q Querier, session uint64, w time.Duration, name 
 // ReleaseAll is the statement that releases every lock of a session, the
 // primary lock before the votes.
 func (n Names) ReleaseAll() string {
-	return fmt.Sprintf("DO RELEASE_LOCK(%s);DO RELEASE_LOCK(%s), RELEASE_LOCK(%s), RELEASE_LOCK(%s)",
-		literal(n.Primary), literal(n.Config), literal(n.Marker), literal(n.Server))
+	return fmt.Sprintf("DO RELEASE_LOCK(%s);DO RELEASE_LOCK(%s), RELEASE_LOCK(%s), RELEASE_LOCK(%s), RELEASE_LOCK(%s)",
+		literal(n.Primary), literal(n.Pledge), literal(n.Config), literal(n.Marker), literal(n.Server))
 }
 
 // ReleasePrimary is the statement that releases the primary lock of a session.

@@ -133,7 +133,7 @@ func TestStatementTexts(t *testing.T) {
 	require.Equal(t, "SET SESSION net_write_timeout=8, wait_timeout=8", SetWaitTimeout(7001*time.Millisecond), "whole seconds, rounded up")
 	require.Equal(t, "DO RELEASE_LOCK('here')", n.ReleasePrimary())
 	all := n.ReleaseAll()
-	require.Equal(t, 4, strings.Count(all, "RELEASE_LOCK("))
+	require.Equal(t, 5, strings.Count(all, "RELEASE_LOCK("))
 	require.Less(t, strings.Index(all, "'here'"), strings.Index(all, "'vote'"), "the publication goes before the vote")
 	cols := strings.Join(n.ProbeColumns(), ", ")
 	for _, name := range []string{n.Server, n.Primary, n.Marker, n.Config} {

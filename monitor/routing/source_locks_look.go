@@ -56,7 +56,6 @@ func (s *locksSource) look(ctx context.Context, l *lockServers) []sighting {
 		p.collect()
 		srv := l.servers[i]
 		out[i] = p.last
-		out[i].row.Pledged = p.last.row.Pledged && len(l.probes) == len(s.cfg.Servers) // the query names the pledge of that number
 		out[i].server.Settings = topology.Settings{Name: srv.Name, Address: srv.Address, Site: srv.Site}
 	}
 	return out

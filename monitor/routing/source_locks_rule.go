@@ -113,7 +113,7 @@ func (s sighting) labels() []string {
 	return topology.Labels(alone, topology.NewGraph(alone), 0, -1, topology.Lag{}, 0)
 }
 
-// choose applies the rule of a passive monitor.
+// choose applies the rule of a secondary monitor. The pledge is of no use to a follower that sees no channels.
 func (m *lockMemory) choose(seen []sighting, now time.Duration) (follower.Choice, follower.ReadLease) {
 	in := follower.Input{Now: now, Timing: m.timing, Last: m.offered, LastAt: m.offeredAt}
 	for i, s := range seen {
@@ -128,7 +128,6 @@ func (m *lockMemory) choose(seen []sighting, now time.Duration) (follower.Choice
 	if in.Tally.Needed = in.Tally.Total/2 + 1; !m.majorityOfAll {
 		in.Tally.Mode = election.MajorityOfRunning
 	}
-	m.tracker.Passive = true
 	in.Evidence = m.tracker.Observe(in.Servers, in.Rows, now, m.timing)
 	c := follower.Select(in)
 	if c.Server < 0 {

@@ -41,7 +41,8 @@ func PledgeUntil(s *Sight, p int, role election.Role, operating bool) time.Durat
 //
 // This holds however long any server was frozen, however far apart the probes were answered, and under both quorums. The other ways
 // to replace p are as safe as for any follower: a switchover makes p read-only, a dead p has no locks, a p that answers M loses
-// its lock a notice time before, and a failover that revokes acknowledgements waits for the read leases.
+// its lock a notice time before, and a failover that revokes acknowledgements waits for the read leases. A forced failover, or
+// a crash that a firewall feigns, misleads every follower for a while.
 //
 // The pledge says nothing about changes by hand. The state of the replicas rules out those that were made before T.
 func pledgedUntil(servers []topology.Server, rows []locks.Row, p int, t locks.Timing) time.Duration {
@@ -55,16 +56,29 @@ func pledgedUntil(servers []topology.Server, rows []locks.Row, p int, t locks.Ti
 	if !othersReplicate(servers, topology.NewGraph(servers), p) {
 		return 0
 	}
+	if holderIsLate(&rows[p], servers[p].Flavor, t) {
+		return 0
+	}
 	return oldest + t.Pledged() - t.Pledged()/100 // this clock may be slower than the monitor's
 }
 
+// holderIsLate reports whether the holder of a server's lock has missed a probe. The pledge of a frozen monitor is still true,
+// but a single look must not report a cluster as watched that nobody watches.
+func holderIsLate(r *locks.Row, flavor topology.Flavor, t locks.Timing) bool {
+	limit := t.Interval * 5 / 4
+	if !flavor.CountsSilence() {
+		limit += time.Second // the server's whole seconds are rounded up
+	}
+	return r.Idle > limit
+}
+
 // othersReplicate reports whether every other server is read-only and replicates from server p, directly or through relays.
-// An account that may not see the channels relies on the primary monitor, which has seen them before it gave its pledge.
+// A follower must see the channels itself, because the pledge of a replica does not name the primary.
 func othersReplicate(servers []topology.Server, g topology.Graph, p int) bool {
 	replicas := g.Below(p, true)
 	for i := range servers {
 		sv := &servers[i]
-		replicates := slices.Contains(replicas, i) || !sv.ReplicationKnown
+		replicates := sv.ReplicationKnown && slices.Contains(replicas, i)
 		if i != p && (!sv.Up() || sv.SameAs != "" || sv.ReadOnly != topology.Yes || !replicates) {
 			return false
 		}

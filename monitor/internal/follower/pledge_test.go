@@ -37,7 +37,8 @@ var notReplicas = map[string]func(*topology.Server){
 	"IO thread stopped":  func(sv *topology.Server) { sv.Replication[0].IO = "No" },
 	"reconnecting":       func(sv *topology.Server) { sv.Replication[0].IO = "Connecting" },
 	"of another source":  func(sv *topology.Server) { sv.Replication[0].Host, sv.Replication[0].SourceServerID = "10.0.0.9", 9 },
-	"another name of s2": func(sv *topology.Server) { sv.SameAs, sv.ReplicationKnown = "s2", false },
+	"another name of s2": func(sv *topology.Server) { sv.SameAs = "s2" },
+	"channels not shown": func(sv *topology.Server) { sv.Replication, sv.ReplicationKnown = nil, false },
 }
 
 func TestPledgeCountsFromTheOldestProbe(t *testing.T) {
@@ -64,6 +65,7 @@ func TestPledgeNeedsEveryServer(t *testing.T) {
 	}
 	refused("none on the primary", func(s *snapshot.Snapshot) { s.Rows[0].Pledged = false })
 	refused("none on a replica", func(s *snapshot.Snapshot) { s.Rows[2].Pledged = false })
+	refused("its holder is late", func(s *snapshot.Snapshot) { s.Rows[0].Idle = s.Timing.Interval * 3 / 2 })
 	refused("forged", func(s *snapshot.Snapshot) { s.Rows[2].ServerLock.Holder.Trusted = false })
 }
 

@@ -47,19 +47,20 @@ func TestParameters(t *testing.T) {
 
 func TestBadDSN(t *testing.T) {
 	for rest, want := range map[string]string{
-		"tcp(a:1)/shop":                      "list all servers",
-		"unix(/a,/b)/shop":                   "list all servers",
-		"tcp(a,)/shop":                       "empty address",
-		"tcp(a,a)/shop":                      "the same address",
-		"tcp(a,b)/shop?lockstepread=any":     "there are lockstepCA, lockstepCluster",
-		"tcp(a,b)/shop?lockstepRead=-1s":     "lockstepRead: write primary",
-		"tcp(a,b)/shop?lockstepHold=5":       "lockstepHold: write a duration",
-		"tcp(a,b)/shop?lockstepQuorum=none":  "set lockstepURL",
-		"tcp(a,b)/?lockstepToken=hunter2":    "need lockstepURL",
-		"tcp(a,b)/shop?rejectReadOnly=true":  "remove it",
-		"/shop&lockstepURL=http://host:8990": "write ? before the first parameter",
-		"tcp(a,b)/shop?lockstepCA=ca.pem":    "need lockstepURL",
-		"/shop?lockstepURL=host":             "not a valid lockstepd URL",
+		"tcp(a:1)/shop":                              "list all servers",
+		"unix(/a,/b)/shop":                           "list all servers",
+		"tcp(a,)/shop":                               "empty address",
+		"tcp(a,a)/shop":                              "the same address",
+		"tcp(a,b)/shop?lockstepread=any":             "there are lockstepCA, lockstepCluster",
+		"tcp(a,b)/shop?lockstepRead=-1s":             "lockstepRead: write primary",
+		"tcp(a,b)/shop?lockstepHold=5":               "lockstepHold: write a duration",
+		"tcp(a,b)/shop?lockstepQuorum=none":          "set lockstepURL",
+		"tcp(a,b)/?lockstepToken=hunter2":            "need lockstepURL",
+		"tcp(a,b)/shop?rejectReadOnly=true":          "remove it",
+		"/shop&lockstepURL=http://host:8990":         "write ? before the first parameter",
+		"tcp(a,b)/shop?lockstepCA=ca.pem":            "need lockstepURL",
+		"/shop?lockstepToken=t&lockstepUrl=http://a": "there are lockstepCA",
+		"/shop?lockstepURL=host":                     "not a valid lockstepd URL",
 	} {
 		_, err := sql.Open("lockstep", "app:hunter2@"+rest)
 		require.ErrorContains(t, err, want)

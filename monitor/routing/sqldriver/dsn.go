@@ -92,7 +92,7 @@ func (s *settings) setSingle(text string) (err error) {
 }
 
 // upToURL matches the parameters of a DSN from their beginning up to lockstepURL.
-var upToURL = regexp.MustCompile(`\?([^?]*&)?lockstepURL=`)
+var upToURL = regexp.MustCompile(`(?i)\?([^?]*&)?lockstepURL=`)
 
 // escapeSlashes lets the parameters of a DSN with lockstepURL have URLs and paths as people type them. go-sql-driver
 // takes the last slash for the beginning of the database's name.
