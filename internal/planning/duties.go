@@ -60,7 +60,7 @@ func (b builder) replicaDuties(kind operation.Kind, to topology.Server, primaryS
 			if kind == operation.Failover {
 				d.Kept = b.fallback(i, link)
 			} else {
-				d.HasPassword = slices.Contains(c.CurrentLogins, s.Name) && attach.MayOmitPassword(&s, link, b.p.ReplicationUser)
+				d.HasPassword = slices.Contains(c.CurrentLogins, s.Name) && attach.MayOmitPassword(link, b.p.ReplicationUser)
 			}
 		case kind == operation.Failover && link.SQL == "Yes" && link.IO != "No":
 			// It needs its relay log, which a repointing or stopping both threads would discard. It rejoins later.
@@ -133,7 +133,7 @@ func (b builder) dutySteps(in reconcile.Intent, d reconcile.Duty) (steps []Step,
 	case reconcile.Release:
 		return releaseFormer(s, in), nil
 	case reconcile.Follow:
-		r.kept.Account = r.kept.Account || d.HasPassword && attach.MayOmitPassword(&s, link, b.p.ReplicationUser)
+		r.kept.Account = r.kept.Account || d.HasPassword && attach.MayOmitPassword(link, b.p.ReplicationUser)
 		steps, err = b.followAgain(r, link, d)
 		steps = withErrantRecheck(steps, s, to, d.Channel)
 	case reconcile.Demote:

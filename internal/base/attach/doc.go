@@ -33,7 +33,7 @@
 // once, also outside a failover. A MariaDB replica first applies its relay log. A network error changes no login, and an
 // encrypted channel always stays encrypted.
 //
-// MariaDB shows a CHANGE MASTER with its password to every account with PROCESS. A switchover therefore leaves the account out
+// A server shows a change of source with its password to every account with PROCESS. A switchover therefore leaves the account out
 // (MayOmitPassword) if the replica's only channel is connected as replication_user, the monitor's own login with that account works
 // on the same source, and neither the source's grant tables nor a reload show a change of the password since the channel connected.
 // No server shows a channel's password, and those times are inexact, so the switchover sends the password as soon as the new
