@@ -63,6 +63,8 @@ type session struct {
 	stamp string
 	// space is what the last probe has found.
 	space diskSpace
+	// wsrepProvider is read only on MySQL, because wsrep_on says enough on MariaDB.
+	wsrepProvider string
 	// role is what mariadb.RoleStatement showed.
 	role string
 	// binlogInInnoDB is true for binlog_storage_engine=innodb.
@@ -165,7 +167,7 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		";SELECT CONNECTION_ID() AS id, VERSION() AS version, @@session.wait_timeout AS wait_timeout, @@general_log AS general_log"+
 		// SHOW GRANTS can wait for a GRANT: the clock is asked after it, at once before the uptime.
 		";SHOW GLOBAL VARIABLES LIKE 'wsrep_on';SHOW GRANTS;SELECT UNIX_TIMESTAMP() AS clock;SHOW GLOBAL STATUS LIKE 'Uptime';"+
-		mariadb.RoleStatement+";SHOW GLOBAL VARIABLES LIKE 'wsrep_provider';SELECT UNIX_TIMESTAMP() AS clock")
+		mariadb.RoleStatement+";SELECT UNIX_TIMESTAMP() AS clock")
 	if err != nil {
 		return fmt.Errorf("start session: %w", err)
 	}
@@ -211,7 +213,7 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		s.lacks = s.dialect.Lacking(tables[2].Rows, s.dialect.OperateGrants(true))
 		s.heartbeats = s.flavor == topology.MySQL && mayRead(tables[2].Rows, mysqldialect.HeartbeatTable)
 	}
-	if len(tables) > 6 && serversql.IsGalera(tables[1].Row(0).String("Value"), tables[6].Row(0).String("Value")) {
+	if len(tables) > 1 && serversql.IsGalera(tables[1].Row(0).String("Value"), s.wsrepProvider) {
 		return fmt.Errorf("%w: Galera nodes do not support advisory locks and need no failover", errUnsupported)
 	}
 	return s.avoidGeneralLog(ctx, tables)
@@ -242,8 +244,9 @@ func (s *session) speak(ctx context.Context) error {
 	if err := mysqldialect.CheckVersion(s.version); err != nil {
 		return fmt.Errorf("%w: %w", errUnsupported, err)
 	}
-	tables, err := s.Query(ctx, mysqldialect.PluginStatement+";"+mysqldialect.GroupStatement+";"+serversql.SkipUnindexed)
-	if denied := len(tables) == 2 && Code(err) == sqlcode.SpecificAccessDenied; err != nil && !denied {
+	tables, err := s.Query(ctx, mysqldialect.PluginStatement+";"+mysqldialect.GroupStatement+
+		";SHOW GLOBAL VARIABLES LIKE 'wsrep_provider';"+serversql.SkipUnindexed)
+	if denied := len(tables) == 3 && Code(err) == sqlcode.SpecificAccessDenied; err != nil && !denied {
 		return fmt.Errorf("start session: %w", err)
 	}
 	plugin := mysqldialect.NoPlugin
@@ -252,6 +255,9 @@ func (s *session) speak(ctx context.Context) error {
 	}
 	if len(tables) > 1 && tables[1].Row(0).String("Value") != "" {
 		return fmt.Errorf("%w: group_replication_group_name is set: a member of Group Replication chooses its primary itself", errUnsupported)
+	}
+	if len(tables) > 2 {
+		s.wsrepProvider = tables[2].Row(0).String("Value")
 	}
 	s.usePlugin(plugin)
 	return nil
