@@ -15,7 +15,9 @@ import (
 // BenchmarkFirstRow measures from sql.Open to the first row. A driver that assumes the wrong timing has to replace its monitor.
 func BenchmarkFirstRow(b *testing.B) {
 	c := prepared(b, 3)
-	leader(b, configOf(c, func(cfg *monitor.Config) { cfg.Interval, cfg.Timeout, cfg.WaitTimeoutFloor = time.Second, 2*time.Second, 0 }))
+	leader(b, configOf(c, func(cfg *monitor.Config) {
+		cfg.Interval, cfg.Timeout, cfg.WaitTimeoutFloor = time.Second, 2*time.Second, 0
+	}))
 	status := "SLAVE MONITOR"
 	if c.Primary().MySQL() {
 		status = "REPLICATION CLIENT"

@@ -31,9 +31,13 @@ func TestWhoKeepsThePassword(t *testing.T) {
 		"current":         {operation.Switchover, "repl", []string{"s2", "s3"}, true},
 		"unknown":         {operation.Switchover, "repl", []string{"s2"}, false},
 		"changed by hand": {operation.Switchover, "other", []string{"s2", "s3"}, false},
+		"delayed":         {operation.Switchover, "repl", []string{"s2", "s3"}, false},
 		"failover":        {operation.Failover, "repl", []string{"s2", "s3"}, false},
 	} {
 		c := cluster(server(1, strong), replica(2, 1, acknowledges, loginAs("repl")), replica(3, 1, acknowledges, loginAs(x.user)))
+		if name == "delayed" {
+			c.Servers[2].Replication[0].Delay = 60
+		}
 		if c.CurrentLogins = x.current; x.kind == operation.Failover {
 			down(&c.Servers[0])
 			c.PrimaryDead = true

@@ -10,7 +10,9 @@ import (
 // has no Directory, or cannot wait for one. The last digit shows that the connection has not ended while the others were read.
 func SettingsExpression(marker, serverLock string, connection uint64) string {
 	id := strconv.FormatUint(connection, 10)
-	held := func(n int) string { return "IS_USED_LOCK('" + marker + "_c" + id + "_" + strconv.Itoa(n) + "')<=>" + id }
+	held := func(n int) string {
+		return "IS_USED_LOCK('" + marker + "_c" + id + "_" + strconv.Itoa(n) + "')<=>" + id
+	}
 	var digits []string
 	for n := range bitConnected {
 		digits = append(digits, held(statusStart+n))

@@ -258,6 +258,15 @@ func TestStallThatOnlyTheViewShows(t *testing.T) {
 	}
 }
 
+func TestStallOutlastsTheViewsPrimary(t *testing.T) {
+	withSemiSync(t, func(t *testing.T, s *semiSync) {
+		s.kills, s.old, s.view.replication.Stalled = true, true, true
+		s.show()
+		defer time.AfterFunc(time.Second, func() { s.view.Primary, s.view.replication = "", commits.Replication{}; s.show() }).Stop()
+		require.ErrorIs(t, s.write(t.Context(), time.Minute), ErrOutcomeUnknown)
+	})
+}
+
 func TestSemiSyncThatTheViewShowsLate(t *testing.T) {
 	withSemiSync(t, func(t *testing.T, s *semiSync) {
 		s.kills, s.view.replication.Lossless = true, false

@@ -24,8 +24,8 @@ func (r *Router) apply(v View) {
 	now := Now()
 	r.viewed.Store(int64(now))
 	next := &state{primaryAt: -1, reason: v.Reason, last: old.last, draining: v.Drain != nil && v.Drain.Hold}
-	if next.replication = v.replication; v.Primary == "" { // a statement may just have been admitted
-		next.replication.Lossless = old.replication.Lossless
+	if next.replication = v.replication; v.Primary == "" { // statements can still be running on the last primary
+		next.replication.Lossless, next.replication.Stalled = old.replication.Lossless, old.replication.Stalled
 	}
 	var servers []Server
 	servers, next.omitted = r.selectServers(v, old.last)

@@ -43,7 +43,10 @@ func (v View) ReplicationOf(primary ServerView, now time.Time, before *commits.R
 			}
 		}
 	}
-	if !blind {
+	mayAcknowledgeUnseen := func(s ServerView) bool {
+		return s.Evidence != topology.Answered.String() && s.Evidence != topology.Refused.String()
+	}
+	if !blind && !slices.ContainsFunc(v.Servers, mayAcknowledgeUnseen) {
 		r.NoteStall(before)
 	}
 	return r

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/commits"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestAppliedStandsInWhereNoChannelIsVisible(t *testing.T) {
@@ -38,17 +39,22 @@ func TestStallNeedsTwoRoundsWithoutProgress(t *testing.T) {
 		"idle":    {{"0-1-5", "0-1-5", false}, {"0-1-5", "0-1-5", false}, {"0-1-6", "0-1-5", false}, {"0-1-6", "0-1-6", false}},
 		"busy":    {{"0-1-20", "0-1-5", false}, {"0-1-30", "0-1-15", false}, {"0-1-40", "0-1-25", false}},
 		"cut off": {{"0-1-6", "0-1-5", false}, {"0-1-7", "0-1-5", true}, {"0-1-7", "0-1-5", true}, {"0-1-9", "0-1-7", false}},
+		"silent":  {{"0-1-6", "0-1-5", false}, {"0-1-7", "0-1-5", false}},
 		"unseen":  {{"0-1-6", "", false}, {"0-1-7", "", false}},
 	} {
 		var r *commits.Replication
 		for i, x := range rounds {
-			primary := ServerView{Name: "s1", ServerID: 1, BinlogPos: x.logged}
-			replica := ServerView{Name: "s2", ServerID: 2, ReadOnly: new(true), CurrentPos: "0-1-1"}
+			primary := ServerView{Name: "s1", ServerID: 1, Evidence: "answered", BinlogPos: x.logged}
+			replica := ServerView{Name: "s2", ServerID: 2, Evidence: "answered", ReadOnly: new(true), CurrentPos: "0-1-1"}
+			third := ServerView{Name: "s3", Evidence: topology.Refused.String()}
+			if name == "silent" { // it may be the replica that acknowledges
+				third.Evidence = topology.TimedOut.String()
+			}
 			if x.received != "" {
 				replica.Replication = []ReplicationView{{SourceID: 1, Received: x.received}}
 			}
 			for range 2 { // a router gets the same probes in several views
-				r = View{Servers: []ServerView{primary, replica}}.ReplicationOf(primary, time.Unix(int64(i), 0), r)
+				r = View{Servers: []ServerView{primary, replica, third}}.ReplicationOf(primary, time.Unix(int64(i), 0), r)
 				require.Equal(t, x.stalled, r.Stalled, "%s, round %d", name, i)
 			}
 		}
