@@ -47,7 +47,13 @@ var waysToCommit = map[string]func(context.Context, *routing.Router) error{
 		return tx.Rollback()
 	}),
 	"Raw": onConn(func(ctx context.Context, c *sql.Conn) error {
-		return c.Raw(func(raw any) error { return errorOf(raw.(driver.ExecerContext).ExecContext(ctx, addMark, nil)) })
+		return c.Raw(func(raw any) error {
+			execer, ok := raw.(driver.ExecerContext)
+			if !ok {
+				return errors.ErrUnsupported
+			}
+			return errorOf(execer.ExecContext(ctx, addMark, nil))
+		})
 	}),
 }
 
@@ -192,7 +198,7 @@ func slowCommits(t *testing.T, c *testdb.Cluster) {
 	routedExec(t, conn, slow)
 	rows, err := conn.QueryContext(t.Context(), slow)
 	require.NoError(t, err)
-	require.NoError(t, errors.Join(rows.Err(), rows.Close()))
+	require.NoError(t, errors.Join(rows.Err(), rows.Close())) //nolint:sqlclosecheck // the next statement needs the session
 	var name, asked string
 	require.NoError(t, conn.QueryRowContext(t.Context(), "SHOW SESSION STATUS LIKE 'Com_show_status'").Scan(&name, &asked))
 	require.Contains(t, []string{"3", "4"}, asked, "both commits were checked on their own session")

@@ -75,7 +75,8 @@ func (s *semiSync) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &semiSyncConn{c.(*stubConn), s}, nil
+	stub, _ := c.(*stubConn)
+	return &semiSyncConn{stub, s}, nil
 }
 
 func (*semiSync) Driver() driver.Driver { return nil }
