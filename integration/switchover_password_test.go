@@ -56,7 +56,8 @@ func TestMySQLSwitchoverSendsThePasswordOnlyWhereNeeded(t *testing.T) {
 
 	// Only s2 accepts the password that s3 has now.
 	const alter = "ALTER USER " + testdb.ReplUser + " IDENTIFIED BY "
-	c.Servers[1].MustExec(t, "SET sql_log_bin=0", alter+"'local'", alter+"'"+testdb.ReplPassword+"' RETAIN CURRENT PASSWORD", "SET sql_log_bin=1")
+	c.Servers[1].MustExec(t, "SET sql_log_bin=0", alter+"'local'", alter+"'"+testdb.ReplPassword+"' RETAIN CURRENT PASSWORD",
+		"SET sql_log_bin=1")
 	ticksLater(t, m, 15, func(monitor.View) {}) // the time of a password's change is inexact
 	c.Servers[2].MustExec(t, "STOP REPLICA", "CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD='local'", "START REPLICA")
 	ticksLater(t, m, 2, func(monitor.View) {})

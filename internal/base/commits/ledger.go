@@ -77,7 +77,12 @@ func (l *Ledger) Record(c Status, sent, answered time.Time) {
 	case reset, killed && l.doubt == nil:
 		l.doubt = l.lastKill
 	}
+	l.noteStall(before.Status, killed)
+}
 
+// noteStall compares the last reading with the one before.
+func (l *Ledger) noteStall(before Status, killed bool) {
+	c, sent := l.last.Status, l.last.at
 	trouble := c.Lossless && (c.Waiting > 0 || (killed && before.Lossless))
 	if c.Acknowledged != before.Acknowledged || (!trouble && l.doubt == nil) {
 		l.troubleSince, l.stalled = time.Time{}, false

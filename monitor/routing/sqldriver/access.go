@@ -27,7 +27,8 @@ func (a access) client(urls []string) (*http.Client, error) {
 		}
 		var err error
 		if transport.token, err = readToken(a.tokenFile); err != nil {
-			return nil, fmt.Errorf("lockstepTokenFile: %w; name a file with only the token, such as read.token of lockstepctl init", withoutPath(err))
+			return nil, fmt.Errorf("lockstepTokenFile: %w; name a file with only the token, such as read.token of lockstepctl init",
+				withoutPath(err))
 		}
 	}
 	if a.caFile != "" {
