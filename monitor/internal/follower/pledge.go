@@ -75,11 +75,11 @@ func holderIsLate(r *locks.Row, flavor topology.Flavor, t locks.Timing) bool {
 // othersReplicate reports whether every other server is read-only and replicates from server p, directly or through relays.
 // A follower must see the channels itself, because the pledge of a replica does not name the primary.
 func othersReplicate(servers []topology.Server, g topology.Graph, p int) bool {
-	replicas := g.Below(p, true)
+	replicas := g.Below(p, true) // has no second name of a server
 	for i := range servers {
 		sv := &servers[i]
 		replicates := sv.ReplicationKnown && slices.Contains(replicas, i)
-		if i != p && (!sv.Up() || sv.SameAs != "" || sv.ReadOnly != topology.Yes || !replicates) {
+		if i != p && (!sv.Up() || sv.ReadOnly != topology.Yes || !replicates) {
 			return false
 		}
 	}

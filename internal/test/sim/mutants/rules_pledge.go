@@ -35,7 +35,7 @@ if active > len(rows)/2 {
 	}},
 	{"a silent server may be the successor", test{sim, resumeTogether}, []edit{
 		{pledgeFile, pledgeCondition + " {\n			return 0", pledgeCondition + " {\nif !r.Answered {\ncontinue\n}\nreturn 0"},
-		{pledgeFile, "(!sv.Up() || sv.SameAs", "sv.Up() && (sv.SameAs"},
+		{pledgeFile, "(!sv.Up() || sv.ReadOnly", "sv.Up() && (sv.ReadOnly"},
 	}},
 	{"a list of some servers finds no pledge", test{sim, resumeTogether}, []edit{
 		{"locks/names.go", "key, len(a.Voters),", "key, 0,"},
@@ -61,8 +61,8 @@ if active > len(rows)/2 {
 	{"a stopped replica voids the pledge", test{follower, everyServer}, []edit{
 		{pledgeFile, "g.Below(p, true)", "g.Below(p, false)"},
 	}},
-	{"a server that is listed twice voids the pledge", test{follower, everyServer}, []edit{
-		{pledgeFile, ` || sv.SameAs != ""`, ""},
+	{"a pledge needs visible channels", test{follower, everyServer}, []edit{
+		{pledgeFile, "sv.ReplicationKnown && slices.Contains", "!sv.ReplicationKnown || slices.Contains"},
 	}},
 	{"a settling monitor gives no pledge", test{follower, whoPledges}, []edit{
 		{pledgeFile, "role != election.Primary", "role == election.Secondary"},
