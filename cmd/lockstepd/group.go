@@ -89,6 +89,14 @@ func (g *group) named(cluster string) *monitor.Monitor {
 	return nil
 }
 
+// viewOf returns the present view of a cluster, which is empty if no monitor runs for it.
+func (g *group) viewOf(cluster string) monitor.View {
+	if m := g.named(cluster); m != nil {
+		return m.View()
+	}
+	return monitor.View{}
+}
+
 // apply makes the running monitors match clusters. All are made before any
 // running one is touched, so that an error changes nothing.
 func (g *group) apply(clusters []config.Cluster) error {

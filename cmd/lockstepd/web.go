@@ -34,6 +34,7 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	metrics := api.NewMetrics(g.monitors, version)
 	metrics.Registerer().MustRegister(counters, g.ports)
 	w := &web{hooks: publish.NewHooks(log, counters), auth: api.NewAuth(tokens(f), f.HTTP.ClientCA != ""), metrics: api.WithMetrics(metrics)}
+	w.hooks.RepeatWhile(g.viewOf)
 	w.hooks.Set(outputs.Hooks(f))
 	g.tell = w.hooks.Offer
 	stores, closeStores, err := outputs.Stores(f)

@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // Hook is what is run at events: a command or a webhook.
@@ -51,6 +52,7 @@ type Hooks struct {
 	log      zerolog.Logger
 	counters *Counters
 	backoff  time.Duration // of the first retry
+	viewOf   func(cluster string) view.View
 
 	ctx  context.Context
 	stop context.CancelFunc
@@ -94,7 +96,8 @@ func (h *Hooks) Set(list []Hook) {
 		for _, outcome := range outcomes {
 			h.counters.runs.WithLabelValues(hook.Name, outcome) // a first failure is an increase then
 		}
-		w := &worker{hooks: h, name: hook.Name, hook: hook, more: make(chan struct{}, 1)}
+		w := &worker{hooks: h, name: hook.Name, hook: hook, more: make(chan struct{}, 1),
+			failures: map[string]HookFailure{}, newest: map[string]string{}, repetitions: map[string]repetition{}}
 		h.workers = append(h.workers, w)
 		h.wg.Go(w.run)
 	}
@@ -109,6 +112,7 @@ func (h *Hooks) Offer(e Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, w := range h.workers {
+		w.supersede(e)
 		if w.current().wants(e) {
 			w.put(e)
 		}
@@ -160,6 +164,12 @@ type worker struct {
 	queue  []Event
 	missed int
 	last   bool // nothing more is put in
+
+	// These maps have an entry for each cluster. newest is the ID of its newest event about the primary.
+	failures    map[string]HookFailure
+	newest      map[string]string
+	repetitions map[string]repetition
+	repeating   attemptUnderWay
 }
 
 func (w *worker) current() Hook {
@@ -172,6 +182,9 @@ func (w *worker) change(h Hook) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.hook = h
+	clear(w.failures)
+	w.repeatSoon()
+	w.wake()
 }
 
 func (w *worker) put(e Event) {
@@ -224,17 +237,21 @@ func (w *worker) run() {
 		e, ok, end := w.take()
 		switch {
 		case ok:
-			w.deliver(e)
+			w.deliver(w.hooks.ctx, e, true)
 			continue
 		case end:
 			w.hooks.counters.queue.DeleteLabelValues(w.name)
 			return
 		}
+		sleep := w.repeat()
+		if sleep == 0 {
+			continue
+		}
 		verified, _ := w.current().verified()
 		verified.refresh()
 		select {
 		case <-w.more:
-		case <-time.After(refreshNames):
+		case <-time.After(sleep):
 		case <-w.hooks.ctx.Done():
 			return
 		}
@@ -252,7 +269,7 @@ func (w *worker) count(outcome string) {
 var errFinal = errors.New("not retried")
 
 // deliver tries until it is done, or for the last time.
-func (w *worker) deliver(e Event) {
+func (w *worker) deliver(ctx context.Context, e Event, retry bool) {
 	body, err := json.Marshal(e)
 	if err != nil {
 		w.hooks.log.Error().Str("event", "hook_failed").Str("hook", w.name).AnErr("error", err).Msg("the event cannot be written as JSON")
@@ -261,17 +278,23 @@ func (w *worker) deliver(e Event) {
 	wait := w.hooks.backoff
 	for attempt := 1; ; attempt++ {
 		began, hook := time.Now(), w.current()
-		output, err := w.attempt(hook, e, body)
+		output, err := w.attempt(ctx, hook, e, body)
+		if superseded := !retry && ctx.Err() != nil; superseded {
+			return
+		}
 		l := w.hooks.log.Info()
 		if err != nil {
 			l = w.hooks.log.Warn()
 		}
-		again := err != nil && attempt <= hook.Retries && !errors.Is(err, errFinal) && !w.hooks.ends()
+		again := err != nil && retry && attempt <= hook.Retries && !errors.Is(err, errFinal) && !w.hooks.ends()
 		if err != nil && !again {
 			l = w.hooks.log.Error()
 		}
 		l = l.Str("hook", w.name).Str("of", e.Name).Str("id", e.ID).Str("cluster", e.Cluster).Int("attempt", attempt).
 			Float64("duration_ms", float64(time.Since(began).Microseconds())/1000).Str("output", output)
+		if !again {
+			w.record(e, err)
+		}
 		switch {
 		case err == nil:
 			w.count("done")
@@ -279,7 +302,7 @@ func (w *worker) deliver(e Event) {
 			return
 		case !again:
 			w.count("failed")
-			l.Str("event", "hook_failed").AnErr("error", err).Msg("the hook has failed permanently")
+			l.Str("event", "hook_failed").AnErr("error", err).Msg("the hook has failed, and has no retries left")
 			return
 		}
 		w.count("retried")
@@ -292,12 +315,12 @@ func (w *worker) deliver(e Event) {
 	}
 }
 
-func (w *worker) attempt(hook Hook, e Event, body []byte) (output string, err error) {
+func (w *worker) attempt(ctx context.Context, hook Hook, e Event, body []byte) (output string, err error) {
 	timeout := hook.Timeout
 	if timeout <= 0 {
 		timeout = defaultTimeout
 	}
-	ctx, cancel := context.WithTimeout(w.hooks.ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if hook.URL != "" {
 		return "", post(ctx, hook, e, body)

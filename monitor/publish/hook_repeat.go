@@ -1,0 +1,93 @@
+package publish
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
+)
+
+const repeatInterval = time.Minute
+
+// repetition is the newest event about a cluster's primary, which a hook has failed to handle.
+type repetition struct {
+	event Event
+	due   time.Time
+}
+
+// RepeatWhile makes the hooks that move an address repeat a failed primary_found or primary_changed once a minute, while the
+// cluster's view advertises that primary. Those are the hooks that list both events and have retries. viewOf must return the present
+// view, because a process that was frozen does not yet know from its events that the primary has moved. Call RepeatWhile before Set.
+func (h *Hooks) RepeatWhile(viewOf func(cluster string) view.View) { h.viewOf = viewOf }
+
+// repeats leaves out primary_lost: a late repetition would delete a DNS name that another monitor has set since.
+func (h Hook) repeats(e Event) bool {
+	movesAddress := h.Retries > 0 && slices.Contains(h.Events, PrimaryFound) && slices.Contains(h.Events, PrimaryChanged)
+	return movesAddress && (e.Name == PrimaryFound || e.Name == PrimaryChanged) && e.Primary != nil
+}
+
+// supersede makes e the newest event about the primary, whether or not the hook gets e.
+func (w *worker) supersede(e Event) {
+	if w.hooks.viewOf == nil || !slices.Contains([]string{PrimaryFound, PrimaryChanged, PrimaryLost}, e.Name) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.newest[e.Cluster] = e.ID
+	if r, waits := w.repetitions[e.Cluster]; waits && w.repeating.id == r.event.ID {
+		w.repeating.cancel()
+	}
+	delete(w.repetitions, e.Cluster)
+}
+
+// attemptUnderWay lets a newer event about the primary end a repetition that hangs.
+type attemptUnderWay struct {
+	id     string
+	cancel context.CancelFunc
+}
+
+// repeatSoon follows a change of the hook, which may have repaired it. The caller holds w.mu.
+func (w *worker) repeatSoon() {
+	for cluster, r := range w.repetitions {
+		if w.hook.repeats(r.event) {
+			w.repetitions[cluster] = repetition{event: r.event, due: time.Now()}
+		} else {
+			delete(w.repetitions, cluster)
+		}
+	}
+}
+
+// takeRepetition returns an event that is due, or else for how long the worker may sleep.
+func (w *worker) takeRepetition(cancel context.CancelFunc) (e Event, sleep time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sleep = refreshNames
+	for cluster, r := range w.repetitions {
+		left := time.Until(r.due)
+		if left <= 0 {
+			w.repetitions[cluster] = repetition{event: r.event, due: time.Now().Add(repeatInterval)}
+			w.repeating = attemptUnderWay{id: r.event.ID, cancel: cancel}
+			return r.event, 0
+		}
+		sleep = min(sleep, left)
+	}
+	return Event{}, sleep
+}
+
+// repeat makes one attempt at a repetition that is due, and returns how long the worker may sleep. It runs only while the queue is
+// empty, and never beside another delivery, which it could overtake.
+func (w *worker) repeat() time.Duration {
+	ctx, cancel := context.WithCancel(w.hooks.ctx)
+	defer cancel()
+	e, sleep := w.takeRepetition(cancel)
+	if sleep > 0 {
+		return sleep
+	}
+	v := w.hooks.viewOf(e.Cluster)
+	e.PrimaryMonitor, e.Missed = v.Monitor.Primary, 0
+	if v.Primary != nil && *v.Primary == *e.Primary && w.current().wants(e) {
+		w.deliver(ctx, e, false)
+	}
+	return 0
+}
