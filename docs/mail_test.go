@@ -78,9 +78,42 @@ func TestMailScriptSendsAnyText(t *testing.T) {
 }
 
 func TestMailScriptPassesOptionsToCurl(t *testing.T) {
-	script := "curl() { printf '<%s>' \"$@\"; }\n" + read(t, "../deploy/hooks/mail.sh")
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", script, "mail.sh", "smtp://unused", "a@b", "c@d", "--netrc-file", "a b")
+	require.Contains(t, curlArguments(t, "db1", "smtp://unused", "a@b", "c@d", "--netrc-file", "a b"),
+		"<--mail-from><a@b><--mail-rcpt><c@d><--netrc-file><a b>")
+}
+
+// curlArguments returns the arguments that the packaged script gives to curl on a host. The resolver calls that host db1.example.com.
+func curlArguments(t *testing.T, host string, args ...string) string {
+	t.Helper()
+	script := "curl() { printf '<%s>' \"$@\"; }; uname() { echo " + host + "; }; timeout() { echo db1.example.com; }\n" +
+		read(t, "../deploy/hooks/mail.sh")
+	cmd := exec.CommandContext(t.Context(), "sh", "-c")
+	cmd.Args = slices.Concat(cmd.Args, []string{script, "mail.sh"}, args)
 	out, err := cmd.Output()
 	require.NoError(t, err)
-	require.Contains(t, string(out), "<--mail-rcpt><c@d><--netrc-file><a b>")
+	return string(out)
+}
+
+func TestMailScriptTakesNamesAndSeveralRecipients(t *testing.T) {
+	const from, to = "Lockstep <l@example.com>", `a@example.org,b@example.org, "Doe, \"J.\" <x>" <j@example.org> , On call <o@example.org>`
+	require.Contains(t, curlArguments(t, "db1", "smtp://unused", from, to+","), "<--mail-from><l@example.com><--mail-rcpt-allowfails>"+
+		"<--mail-rcpt><o@example.org><--mail-rcpt><j@example.org><--mail-rcpt><b@example.org><--mail-rcpt><a@example.org><--upload-file>")
+
+	m := runMailScript(t, from, to)
+	require.Equal(t, from, m.Header.Get("From"))
+	recipients, err := m.Header.AddressList("To")
+	require.NoError(t, err)
+	require.Len(t, recipients, 4)
+	require.Regexp(t, `^<\w+\.\d+@example\.com>$`, m.Header.Get("Message-Id"))
+}
+
+func TestMailScriptGreetsWithTheFullName(t *testing.T) {
+	for _, c := range []struct{ host, url, want string }{
+		{"db1", "smtp://relay:587", "smtp://relay:587/db1.example.com"},
+		{"db1.example.net", "smtps://relay/", "smtps://relay/db1.example.net"},
+		{"db2", "smtp://relay", "smtp://relay/db2"},
+		{"db1", "smtp://relay/chosen.example.org", "smtp://relay/chosen.example.org"},
+	} {
+		require.Contains(t, curlArguments(t, c.host, c.url, "a@b", "c@d"), "<--url><"+c.want+">")
+	}
 }
