@@ -134,6 +134,25 @@ func TestPageCallsAStoppedReplicaStopped(t *testing.T) {
 	w.Lists(".node.warn small", stopped, "Lagging", stopped)
 }
 
+func TestPageShowsVersionsAndTheEndOfGTIDSets(t *testing.T) {
+	f := readyCluster("shop", 3)
+	f.set(func(v *monitor.View) {
+		const former = "11111111-71ca-11e1-9e33-c80aa9429562:1-4000000,22222222-71ca-11e1-9e33-c80aa9429562:1-5000000,"
+		v.Servers[0].Version, v.Servers[0].CurrentPos = "9.7.4", former+"3e11fa47-71ca-11e1-9e33-c80aa9429562:1-57"
+		v.Servers[1].Version, v.Servers[1].CurrentPos = "11.8.9-MariaDB-log", "0-1-200"
+		v.Servers[2].Version, v.Servers[2].CurrentPos = "", ""
+	})
+	w := visit(t, serve([]*fake{f}))
+	w.Lists("#servers td:nth-child(7)", "9.7.4", "11.8.9", "–")
+	w.Lists(".clipped", "1111…:1-4000000,2222…:1-5000000,3e11…:1-57", "0-1-200")
+	w.Is(`(() => {
+		const cell = document.querySelector(".clipped").getBoundingClientRect();
+		const text = document.querySelector(".clipped bdi").getBoundingClientRect();
+		return text.left < cell.left && text.right <= cell.right + 1;
+	})()`)
+	w.Is("document.scrollingElement.scrollWidth <= innerWidth")
+}
+
 func TestPageOverviewAndTopology(t *testing.T) {
 	large, lost, ring := readyCluster("analytics", 30), readyCluster("users", 3), readyCluster("billing", 6)
 	large.view.Servers[21].Source, large.view.Servers[22].Source = "db21", "db21"

@@ -12,6 +12,12 @@ function state(view, server) {
   return shown.length ? shown.map((label) => [el(`span.pill.${labelTone(label)}`, label), " "]) : "Not probed";
 }
 
+// position shows the end of a GTID set, and only the start of each MySQL UUID: the numbers are what differs between servers.
+function position(gtids) {
+  const short = gtids.replaceAll(/\b([0-9a-f]{4})[0-9a-f-]{32}:/g, "$1…:");
+  return attrs(el("code.clipped", el("bdi", short)), { title: gtids });
+}
+
 function details(view, s) {
   const onOff = (on) => (on ? "on" : "off");
   const { rejected, rebuilding } = view.operations;
@@ -45,7 +51,8 @@ export function servers(view, expanded) {
     ["Connections", "wide.number", (s) => s.connections > 0 && String(s.connections)],
     ["Source", "wide", (s) => s.source],
     ["Address", "wide", (s) => s.address],
-    ["GTID position", "wide", (s) => s.gtid_current_pos && el("code.clipped", s.gtid_current_pos)],
+    ["Version", "wide", (s) => s.version.split("-")[0]],
+    ["GTID position", "wide", (s) => s.gtid_current_pos && position(s.gtid_current_pos)],
     ["Lock holder", "wide", (s) => lockHolder(view, s.lock_owner)],
     ["Actions", "wide.buttons", (s) => serverButtons(view, s)],
   ];
