@@ -22,6 +22,7 @@ import (
 type parts struct {
 	*watch.Watcher
 	leader *act.Leader
+	spares spares
 }
 
 // actor is what a monitor has beyond watching: it explains the view, raises the alarm, answers commands and changes the servers.
@@ -37,7 +38,7 @@ type actor struct {
 // newActor gets the operations of its monitor from find.
 func newActor(w *watch.Watcher, find func(id string) (operation.Record, bool)) *actor {
 	w.Env.MatchPassword = passwordhash.Match
-	a := &actor{parts: parts{w, act.New(w.Planner, w.Publisher)}}
+	a := &actor{parts: parts{Watcher: w, leader: act.New(w.Planner, w.Publisher)}}
 	a.leader.Obstacle = func() snapshot.Fault { return findingOf(view.Obstacle(w.Views.Load(), w.Publisher.Primary().Current)) }
 	p := &a.parts
 	a.explainer, a.alarms, a.changes = explainer{parts: p}, alarms{parts: p}, changeLog{log: w.Env.Log}

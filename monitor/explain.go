@@ -35,6 +35,7 @@ func (b *explainer) explain(v *View, s *snapshot.Snapshot, primary int) {
 	v.Operations.Pending = view.PendingReason(v)
 	v.Faults = append(v.Faults, slices.Concat(passwordFaults(s.Servers, b.Env.Policy.ReplicationPassword), b.tooFew(s))...)
 	b.Builder.AddMonitorFaults(v, s)
+	b.addSpares(v, s)
 	b.assess(v, s)
 	b.Builder.AddBacklog(v, s, primary)
 	v.Notes = append(v.Notes, b.cautions(s)...)
@@ -94,7 +95,7 @@ func (b *explainer) assess(v *View, s *snapshot.Snapshot) {
 	}
 	addReadiness(v, assess.Input{
 		Sight: sight, Voters: watch.Voters(s.Servers, s.Rows), ListStored: b.List.Version > 0, Monitors: blockers,
-		UnknownAcknowledgers: b.Checks.Acks.UnknownClients(), LoginUnverified: b.Checks.Logins.Unverified(),
+		NoSpareMonitor: b.spares.none(), UnknownAcknowledgers: b.Checks.Acks.UnknownClients(), LoginUnverified: b.Checks.Logins.Unverified(),
 		Startups: b.Store.Startups.Get(), EpochKept: sight.Primary >= 0 && b.Store.Epoch.Kept(s.Servers, s.Servers[sight.Primary].Site),
 	}, b.Failover.Gate(s, s.Now), unchecked)
 }

@@ -41,7 +41,8 @@ func (a *app) callCommands() []*cobra.Command {
 			"Stop the operation that moves the primary before its next step, and undo what can be\nundone. Once the new primary is published it is too late."),
 		a.plainCommand(monitor.ActAcknowledge, "Acknowledge a failover and allow the next one",
 			"After a failover, automatic failover is blocked for failover_block. This ends the block.\n"+
-				"It also clears the faults undone_elsewhere and tables_unchecked."),
+				"It also clears the faults undone_elsewhere and tables_unchecked.\n"+
+				"If there is none of these to acknowledge, it clears the warning last_monitor."),
 		a.pauseCommand(),
 		a.plainCommand(monitor.ActResume, "Turn automatic operations on again", "Turn automatic operations on again after pause, on all monitors of the cluster."),
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/check"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/config/clientfile"
+	problems "github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
@@ -119,7 +120,11 @@ func clusterFindings(v monitor.View) []finding {
 		all = append(all, finding{label: "note", text: v.Reason})
 	}
 	for _, f := range distinct(v.Faults) {
-		all = append(all, finding{labelFault, f.Text, arrow(f.Remedy)})
+		label := labelFault
+		if f.Code == problems.CodeLastMonitor { // check runs before the missing daemon is started
+			label = "warning"
+		}
+		all = append(all, finding{label, f.Text, arrow(f.Remedy)})
 	}
 	for _, n := range v.Notes {
 		all = append(all, finding{label: "note", text: n})

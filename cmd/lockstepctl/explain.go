@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-ha/lockstep/election"
+	problems "github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -190,8 +191,10 @@ func writeHealthy(p *page, v monitor.View, e explanation) {
 		}
 	}
 	writePower(p, risks)
-	if slices.Contains(e.Notes, directNote) {
-		p.prose(sentence("Note: %s", directNote))
+	for _, note := range e.Notes {
+		if note == directNote || strings.HasPrefix(note, problems.SparesLostText) {
+			p.prose(sentence("Note: %s", note))
+		}
 	}
 	more := "details"
 	if n := len(v.Notes) + len(e.Readiness.Advice); n > 0 {

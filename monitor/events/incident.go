@@ -20,6 +20,7 @@ type pastOutage struct {
 
 // incident passes on the monitor's alarms and all-clears. A past outage joins the next of those, or else gets its own event.
 func (b *batch) incident() {
+	rest, remains := view.ApartFromSpares(&b.v)
 	switch m, past := b.v.Alarm, &b.d.pastOutage; {
 	case m.Number != b.d.last.Alarm.Number && m.Number > 0:
 		name := Alarm
@@ -31,10 +32,14 @@ func (b *batch) incident() {
 		})
 		*past = pastOutage{}
 	case past.text == "":
-	case b.v.Health == view.HealthOK && !m.Open:
-		b.notify(AllClear, "Resolved: "+past.summary, "The cluster is healthy again.\n\n"+past.text)
+	case rest.Health == view.HealthOK && !m.Open:
+		headline := "The cluster is healthy again."
+		if remains != "" {
+			headline = "The servers are healthy again. " + remains
+		}
+		b.notify(AllClear, "Resolved: "+past.summary, headline+"\n\n"+past.text)
 		*past = pastOutage{}
-	case b.v.Health == view.HealthWarning && !past.raised && b.now.Sub(past.endedAt) >= pastOutageWait:
+	case rest.Health == view.HealthWarning && !past.raised && b.now.Sub(past.endedAt) >= pastOutageWait:
 		b.notify(Alarm, "Needs attention after an outage: "+past.summary,
 			"The cluster has had an outage, and is not healthy.\n\n"+past.text+" Run lockstepctl explain")
 		past.raised = true

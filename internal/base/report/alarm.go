@@ -34,6 +34,9 @@ func TakeoverTime(failoverWorstMS, silentAfterMS, settleMS int64) time.Duration 
 // OutageKey is the key of the concern that no server takes writes. It comes first, and only with other concerns about that outage.
 const OutageKey = "outage"
 
+// LastMonitorKey is the key of the concern that the spare monitors are lost. It is reported once, whatever else happens meanwhile.
+const LastMonitorKey = CodeLastMonitor + ":"
+
 // Concern is something that needs an operator if it outlasts its grace.
 type Concern struct {
 	// Key identifies the concern while its text and its grace change. Keys are stored.
@@ -59,6 +62,11 @@ type Incident struct {
 
 // Open reports whether an all-clear is owed.
 func (in Incident) Open() bool { return !in.At.IsZero() }
+
+// toldOnce returns the reported concerns that are not reported again after an outage.
+func (in Incident) toldOnce() []string {
+	return slices.DeleteFunc(slices.Clone(in.Told), func(key string) bool { return key != LastMonitorKey })
+}
 
 // Equal reports whether both have the same last alarm and the same concerns.
 func (in Incident) Equal(other Incident) bool {
@@ -176,16 +184,24 @@ func (a *Alarm) Reminder(now time.Time) int {
 	if now.Sub(a.Incident.At).Abs() < remindAfter {
 		return -1
 	}
-	return slices.IndexFunc(a.present, a.hasTold)
+	return slices.IndexFunc(a.present, func(key string) bool { return a.hasTold(key) && key != LastMonitorKey })
 }
 
-// Raise notes an alarm that names all present concerns.
+// Raise notes an alarm that names all present concerns. The alarm for the last monitor leaves the others their graces, and an open
+// incident its cause.
 func (a *Alarm) Raise(now time.Time, cause Problem) {
+	if cause.Code == CodeLastMonitor {
+		if !a.Incident.Open() {
+			a.Incident = Incident{At: now, Code: cause.Code, Happened: cause.Text}
+		}
+		a.Incident.Told = union(a.Incident.Told, []string{LastMonitorKey})
+		return
+	}
 	outage := slices.Contains(a.present, OutageKey)
 	told := union(a.Incident.Told, a.present)
 	if outage { // otherwise nothing would follow this alarm if an earlier problem outlasts the outage
-		told = union(a.present, nil)
-		maps.DeleteFunc(a.timers, func(key string, _ *timer) bool { return !slices.Contains(a.present, key) })
+		told = union(a.present, a.Incident.toldOnce())
+		maps.DeleteFunc(a.timers, func(key string, _ *timer) bool { return !slices.Contains(told, key) })
 	}
 	a.Incident = Incident{Told: told, At: now, Outage: outage, Code: cause.Code, Server: cause.Server, Happened: cause.Text}
 }
@@ -210,6 +226,7 @@ func (a *Alarm) TakeOver(other *Alarm) {
 	if !in.Outage {
 		in.Told = union(a.Incident.Told, other.Incident.Told)
 	}
+	in.Told = union(in.Told, a.Incident.toldOnce())
 	a.Adopt(in)
 	other.Incident = Incident{}
 }
@@ -226,6 +243,6 @@ type Message struct {
 	Code, Server, Text string
 	// Summary gives the gravity and the cause, for a subject line.
 	Summary string
-	// Open is true while the monitor owes an all-clear, which may be for the alarm of another monitor.
+	// Open is true while the monitor owes an all-clear, which may be for the alarm of another monitor. CodeLastMonitor does not count.
 	Open bool
 }

@@ -72,6 +72,10 @@ var Faults = []Group{
 	{"Monitors", []Entry{
 		{Code: "too_few_servers", Verdict: MayBlock, Traits: FollowsOutage,
 			Doc: "Too few servers answer for a [majority](../runbooks/majority-lost.md)"},
+		{Code: CodeLastMonitor, Verdict: Harmless, Traits: Notice | FollowsOutage,
+			Means: "If the last monitor or its host fails, nothing replaces a failed primary or sends an alarm.",
+			Doc: "The cluster has had several monitors that can fail over, and has had [at most " +
+				"one](../setup/layouts.md#if-only-one-daemon-is-left) for ten minutes. Start another daemon, or run `lockstepctl ack`"},
 		{Code: "too_many_monitors", Verdict: Harmless,
 			Doc: "The cluster has more monitors than [one of them can see](../start/how-it-works.md#several-monitors)"},
 		{Code: "report_unreadable", Verdict: Unverifiable,

@@ -47,6 +47,12 @@ type Report struct {
 // PausedText is shown while an operator has paused automatic operations.
 const PausedText = "automatic operations are paused"
 
+// CodeLastMonitor is the fault of a cluster that has lost its spare monitors. SparesLostText begins that fault, and the note before it.
+const (
+	CodeLastMonitor = "last_monitor"
+	SparesLostText  = "the cluster has lost its spare monitors"
+)
+
 // Leader is planning.Leader, from which a secondary makes the same forecast as the primary monitor.
 type Leader struct {
 	RoundTrip     time.Duration `json:"round_trip_ns,omitempty"`

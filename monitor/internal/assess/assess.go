@@ -22,6 +22,8 @@ type Input struct {
 	ListStored bool
 	// Monitors are the blockers that concern the monitors and not the servers, such as a pause.
 	Monitors []readiness.Blocker
+	// NoSpareMonitor is set if no other monitor is known that could take over and fail over.
+	NoSpareMonitor bool
 	// Faults are those of the view. The verdict weighs them together with those in Sight.Servers.
 	Faults []readiness.Blocker
 	// UnknownAcknowledgers counts the primary's semi-sync clients beyond the configured semi-sync replicas.
@@ -41,7 +43,9 @@ func Readiness(in Input) (readiness.Verdict, planning.Forecast) {
 		return readiness.Blocked(append([]readiness.Blocker{blocker}, in.Monitors...)...),
 			planning.Forecast{Reason: reason, Rejected: map[string]string{}}
 	}
-	f := planning.ForecastFailover(in.Sight)
+	sight := in.Sight
+	sight.Leader.BesidePrimary = sight.Leader.BesidePrimary && !in.NoSpareMonitor // the time for a hang includes no takeover then
+	f := planning.ForecastFailover(sight)
 	blockers := slices.Concat(in.Monitors, quorumBlockers(&in), primaryBlockers(&in))
 	for _, o := range f.Obstacles {
 		blockers = append(blockers, blocker(o.Server, o.Fault))
@@ -93,8 +97,11 @@ func advice(in *Input, f *planning.Forecast) []string {
 		out = append(out, "a crash takes as long as a hang until all replicas answer")
 	}
 	if f.Successor != "" && in.Sight.Leader.BesidePrimary {
-		out = append(out, "the primary monitor shares a host or site with "+in.primary().Name+
-			", so the time for a hang includes the takeover by another monitor")
+		consequence := ", so the time for a hang includes the takeover by another monitor"
+		if in.NoSpareMonitor {
+			consequence = ", and no other monitor is seen that can fail over: if that host or site is lost, there is no failover"
+		}
+		out = append(out, "the primary monitor shares a host or site with "+in.primary().Name+consequence)
 	}
 	if f.Successor != "" && in.Sight.Leader.Settling {
 		out = append(out, "a failover takes longer until the primary monitor's new majority has settled")

@@ -172,6 +172,23 @@ func TestOutageDependsOnTheLeader(t *testing.T) {
 	}
 }
 
+func TestLastMonitorPromisesNoTakeover(t *testing.T) {
+	t.Parallel()
+	in := input(t, 3, func(_ *Input, s servers) { s[0].Site, s[1].Site, s[2].Site = "a", "b", "c" })
+	in.Sight.Leader.BesidePrimary, in.Sight.Policy.SilentPrimaryDelay, in.Sight.Revocation.AcknowledgersKnown = true, 3*time.Second, true
+	v, _ := Readiness(in)
+	require.Contains(t, strings.Join(v.Advice, "\n"), "takeover")
+	require.Equal(t, readiness.OutcomeFailover, v.Sites[0].Outcome)
+
+	in.NoSpareMonitor = true
+	v, _ = Readiness(in)
+	require.True(t, v.Ready)
+	require.EqualValues(t, 4100, v.HangOutageMS)
+	require.NotContains(t, strings.Join(v.Advice, "\n"), "takeover")
+	require.Contains(t, strings.Join(v.Advice, "\n"), "there is no failover")
+	require.Equal(t, readiness.OutcomeWait, v.Sites[0].Outcome)
+}
+
 func TestOutageBeforeTheNetTimeoutIsLowered(t *testing.T) {
 	t.Parallel()
 	for heartbeat, hang := range map[time.Duration]int64{time.Second: 5050, 6 * time.Second: 12750} {

@@ -67,6 +67,10 @@ func tallyWithoutSite(in *Input, site string) election.Tally {
 
 func lossOfPrimarySite(in *Input, blockers []readiness.Blocker) readiness.SiteLoss {
 	s, p := in.Sight, in.primary()
+	if in.NoSpareMonitor && s.Leader.BesidePrimary {
+		return readiness.SiteLoss{Outcome: readiness.OutcomeWait, Remedy: "run lockstepd in another site too",
+			Text: "writes wait for an operator, because no other monitor is seen that could take over from the one in that site"}
+	}
 	below := s.Graph.Below(s.Primary, false)
 	for i := range s.Servers {
 		n := &s.Servers[i]

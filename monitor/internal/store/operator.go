@@ -26,6 +26,11 @@ func (r *FailoverRow) Acknowledge() bool {
 	return true
 }
 
+// AwaitsAck reports whether a failover, or a fault that one has left behind, has yet to be acknowledged.
+func (st *Store) AwaitsAck() bool {
+	return st.state.FailoverAt != 0 && !st.state.Failover.Acknowledged || len(st.Exposed.value)+len(st.Unchecked.faults()) > 0
+}
+
 // Terms are the reason and the time limit of a pause or a maintenance.
 type Terms = statetable.Terms
 

@@ -24,7 +24,7 @@ const (
 	// routine and urgent give a row that allowance.Urgency. All other rows are critical.
 	routine
 	urgent
-	// dispensable marks a row whose postponed write is no fault, because its reader warns of an outdated value.
+	// dispensable marks a row whose postponed write is no fault, because an outdated value does no harm, or its reader warns of one.
 	dispensable
 )
 

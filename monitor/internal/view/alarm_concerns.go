@@ -61,8 +61,8 @@ func ForAlarm(v *View) AlarmView {
 
 func (v AlarmView) diagnoser() diagnoser { return diagnoser(v) }
 
-// ListConcerns returns what keeps a concluded view from being OK.
-func (v AlarmView) ListConcerns() (out []Concern) {
+// otherConcerns is ListConcerns for a view without the fault last_monitor.
+func (v AlarmView) otherConcerns() (out []Concern) {
 	if v.lacksWriter() {
 		return v.outageConcerns()
 	}
@@ -243,6 +243,9 @@ func (v AlarmView) takeoverTime() time.Duration {
 func (v AlarmView) OwnConcerns(all []Concern, overdue, afterOutage bool) (own []Concern) {
 	leaderless := v.Holder == HolderNone || v.Holder == HolderUnknown
 	for _, c := range all {
+		if c.Key == report.LastMonitorKey { // only the primary monitor knows whether that alarm has been sent
+			continue
+		}
 		if isOutageKey(c.Key) && leaderless && overdue {
 			c.Grace = time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
 		}
@@ -324,8 +327,8 @@ func (v AlarmView) NextMessage(alarm *report.Alarm, concerns []Concern) (m repor
 		return report.Message{Code: cause.Code, Server: cause.Server, Text: text, Summary: summary}, true
 	case alarm.Over() && v.Health == HealthOK && !v.inTransition():
 		alarm.Incident = report.Incident{}
-		text, summary := v.allClearText(in), v.allClearSummary(in)
+		text, summary := v.allClearText(in, ""), v.allClearSummary(in)
 		return report.Message{AllClear: true, Code: in.Code, Server: in.Server, Text: text, Summary: summary}, true
 	}
-	return m, false
+	return v.allClearBesideSpares(alarm)
 }

@@ -111,7 +111,8 @@ func (v AlarmView) alarmHeadline() string {
 	return "The cluster needs attention."
 }
 
-func (v AlarmView) allClearText(in report.Incident) string {
+// allClearText begins with the warning that remains, if there is one.
+func (v AlarmView) allClearText(in report.Incident, remains string) string {
 	state := "It is a standby, and needs no primary."
 	if v.Primary != nil {
 		state = "The primary is " + v.Primary.Name + "."
@@ -119,6 +120,10 @@ func (v AlarmView) allClearText(in report.Incident) string {
 	if v.Readiness.Ready {
 		state += " A failover is possible."
 	}
-	return fmt.Sprintf("The cluster is healthy.\n\n%s\n\nThis ends the alarm of %s: %s",
-		state, in.At.UTC().Format(time.DateTime+" MST"), in.Happened)
+	headline := "The cluster is healthy."
+	if remains != "" {
+		headline = "The servers are healthy. " + remains
+	}
+	return fmt.Sprintf("%s\n\n%s\n\nThis ends the alarm of %s: %s",
+		headline, state, in.At.UTC().Format(time.DateTime+" MST"), in.Happened)
 }

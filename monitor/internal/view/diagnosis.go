@@ -50,8 +50,8 @@ func (v diagnoser) diagnose() []Diagnosis {
 		return v.withPause(append([]Diagnosis{first}, v.diagnoseFaults(explained)...))
 	}
 	out := v.obstaclesFirst(append(v.diagnoseServers(), v.diagnoseFaults(nil)...))
-	if len(out) == 0 {
-		out = v.diagnoseSymptoms()
+	if !slices.ContainsFunc(out, func(d Diagnosis) bool { return d.Code != report.CodeLastMonitor }) {
+		out = append(v.diagnoseSymptoms(), out...)
 	}
 	v.warnOfLastAcknowledger(out)
 	if v.Standby != nil { // it is not meant to be ready for a failover

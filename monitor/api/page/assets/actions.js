@@ -22,6 +22,10 @@ export const ACTIONS = {
     label: "Acknowledge failover", command: { action: "ack" },
     effect: "The last failover no longer blocks the next one. If the primary is down, a failover starts immediately.",
   },
+  acceptLastMonitor: {
+    label: "Acknowledge lost monitors", command: { action: "ack" },
+    effect: "Ends this warning until a second monitor has run again. If a failover has not been acknowledged, only that is acknowledged.",
+  },
   pause: {
     label: "Pause automation", command: { action: "pause" },
     effect: "Stops automatic operations on all monitors. A failed primary is not replaced until you resume them.",
@@ -66,6 +70,9 @@ function fix(view, problem) {
     case "failover_block":
     case "max_failovers":
       return ["ack"];
+    case "last_monitor": // the same command would end the block, or clear the other faults
+      return !view.operations.blocked && !view.faults.some((f) => ["undone_elsewhere", "tables_unchecked"].includes(f.code)) &&
+        ["acceptLastMonitor"];
     case "primary_in_maintenance":
       return server && ["endMaintenance", server.name];
     case "not_joined":
