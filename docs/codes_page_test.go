@@ -112,7 +112,7 @@ func codeTables(groups []report.Group, withEffects bool) string {
 			if report.Is(e.Code, report.Forcible) {
 				b.WriteString(" †")
 			}
-			if report.Is(e.Code, report.Notice) { // it blocks only when its time has come
+			if report.Is(e.Code, report.Notice) && e.Verdict != report.Harmless { // it blocks only when its time has come
 				e.Verdict = report.MayBlock
 			}
 			if withEffects {

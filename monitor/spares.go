@@ -108,12 +108,12 @@ func (p *parts) addSpares(v *View, s *snapshot.Snapshot) {
 }
 
 func sparesRemedy(othersFirst bool) string {
-	const start = "start lockstepd, with auto_failover on, on the hosts that lockstepctl list monitors no longer shows. "
+	const start = "start lockstepd on another host, and leave auto_failover on there. "
 	if othersFirst {
-		return start + "If those monitors are gone for good, run lockstepctl ack twice: " +
+		return start + "If the other monitors are gone for good, run lockstepctl ack twice: " +
 			"the first time acknowledges only the last failover and what it has left to check"
 	}
-	return start + "If those monitors are gone for good, accept that: lockstepctl ack"
+	return start + "If the other monitors are gone for good, acknowledge that: lockstepctl ack"
 }
 
 // acceptLostSpares makes the cluster one that has never had spares.

@@ -32,7 +32,7 @@ func (b *batch) incident() {
 		})
 		*past = pastOutage{}
 	case past.text == "":
-	case rest.Health == view.HealthOK && !m.Open:
+	case rest.Health == view.HealthOK && (!m.Open || m.OnlyLastMonitor && remains != ""):
 		headline := "The cluster is healthy again."
 		if remains != "" {
 			headline = "The servers are healthy again. " + remains

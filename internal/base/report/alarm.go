@@ -243,6 +243,8 @@ type Message struct {
 	Code, Server, Text string
 	// Summary gives the gravity and the cause, for a subject line.
 	Summary string
-	// Open is true while the monitor owes an all-clear, which may be for the alarm of another monitor. CodeLastMonitor does not count.
+	// Open is true while the monitor owes an all-clear, which may be for the alarm of another monitor.
 	Open bool
+	// OnlyLastMonitor is true if that all-clear is for nothing but CodeLastMonitor, and may therefore be months away.
+	OnlyLastMonitor bool
 }
