@@ -1,0 +1,28 @@
+package events
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+func TestLastMonitorDoesNotTurnAShortOutageIntoAnAlarm(t *testing.T) {
+	s := newScene(t)
+	for i := range s.v.Servers {
+		s.v.Servers[i].Evidence = topology.Answered.String()
+	}
+	s.v.Health, s.v.Faults = monitor.HealthWarning, []monitor.FaultView{{Code: report.CodeLastMonitor, Text: report.SparesLostText}}
+	s.v.Alarm.Open, s.v.Alarm.OnlyLastMonitor = true, true
+	s.expect(time.Minute, "fault_raised last_monitor")
+	s.v.Primary, s.v.Health = nil, monitor.HealthCritical
+	s.state(1, "Down")
+	s.expect(8*time.Second, "server_down s1")
+	s.v.Primary, s.v.Health, s.v.Servers[0].UptimeMS = calm().Primary, monitor.HealthWarning, new(int64(2000))
+	s.state(1, "Primary", "Running")
+	require.Contains(t, s.expect(5*time.Minute, "outage s1", "server_up s1", "all_clear")[2].Reason, "One warning remains")
+}
