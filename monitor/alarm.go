@@ -36,10 +36,11 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 	a.followRole(v.Monitor.Primary)
 
 	status := view.ForAlarm(v)
-	alarm, concerns := &a.shared, status.ListConcerns()
+	all := status.ListConcerns()
+	alarm, concerns := &a.shared, status.SharedConcerns(all)
 	a.shared.Observe(status.SituationOf(concerns), elapsed)
 	if !a.leads {
-		alarm, concerns = &a.own, status.OwnConcerns(concerns, a.shared.News() >= 0, a.own.Incident.Outage)
+		alarm, concerns = &a.own, status.OwnConcerns(all, a.shared.News() >= 0, a.own.Incident.Outage)
 		a.own.Observe(status.SituationOf(concerns), elapsed)
 	}
 	if message, due := status.NextMessage(alarm, concerns); due {

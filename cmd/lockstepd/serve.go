@@ -15,7 +15,6 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/rs/zerolog"
 
-	"github.com/lockstep-ha/lockstep/internal/app/wiring/outputs"
 	"github.com/lockstep-ha/lockstep/internal/util/boottime"
 	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 	"github.com/lockstep-ha/lockstep/monitor/api"
@@ -215,12 +214,13 @@ func reload(g *group, web *web, path string, log zerolog.Logger) {
 		g.brake.Set(f.MaxFailovers, f.MaxFailoversWithin)
 	}
 	if err != nil {
+		web.faults.refused(err)
 		log.Error().Str("event", "reload_failed").AnErr("error", err).Msg("the configuration has errors; the previous one stays in effect")
 		return
 	}
 	setLevel(f)
 	web.auth.SetTokens(tokens(f))
-	web.hooks.Set(outputs.Hooks(f))
+	web.loaded(f)
 	log.Info().Str("event", "reloaded").Str("file", path).Msg("the configuration was reloaded; http.listen, agent.listen, TLS of " +
 		"http, consul, etcd, zookeeper, haproxy, proxysql, tracing and log_format change only at a restart")
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -97,12 +98,24 @@ func TestServe(t *testing.T) {
 	require.Eventually(t, func() bool { return strings.Contains(log.String(), "reload_failed") }, time.Minute, 10*time.Millisecond)
 	code, _ := primary(t)
 	require.Equal(t, http.StatusOK, code, "an error leaves everything as it was")
+	refusalShows := func(t testing.TB) bool {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/metrics", nil)
+		require.NoError(t, err)
+		resp, err := http.DefaultClient.Do(req)
+		require.NoError(t, err)
+		defer func() { require.NoError(t, resp.Body.Close()) }()
+		metrics, err := io.ReadAll(resp.Body)
+		require.NoError(t, err)
+		return strings.Contains(string(metrics), `code="reload_failed"`)
+	}
+	suite.Eventually(t, refusalShows, time.Minute, 10*time.Millisecond)
 
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 	expect("RELOADING=1")
 	expect("READY=1")
 	require.Eventually(t, func() bool { return strings.Contains(log.String(), `"event":"reloaded"`) }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return !refusalShows(t) }, time.Minute, 10*time.Millisecond)
 
 	// A server that says nothing holds a reload up, and is no reason to kill the daemon.
 	require.NoError(t, c.Servers[0].Freeze())

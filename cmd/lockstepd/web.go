@@ -27,6 +27,7 @@ type web struct {
 	closeStores  func() error
 	tracer       *tracing.Tracer
 	certificates *ownCertificates
+	faults       ownFaults
 }
 
 func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
@@ -35,7 +36,8 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	metrics.Registerer().MustRegister(counters, g.ports)
 	w := &web{hooks: publish.NewHooks(log, counters), auth: api.NewAuth(tokens(f), f.HTTP.ClientCA != ""), metrics: api.WithMetrics(metrics)}
 	w.hooks.RepeatWhile(g.viewOf)
-	w.hooks.Set(outputs.Hooks(f))
+	w.faults.failures = w.hooks.Failures
+	w.loaded(f)
 	g.tell = w.hooks.Offer
 	stores, closeStores, err := outputs.Stores(f)
 	if err != nil {
@@ -58,6 +60,7 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	}
 	g.publish = func(ctx context.Context, m *monitor.Monitor) {
 		w.certificates.reportTo(m)
+		w.faults.reportTo(m)
 		var wg sync.WaitGroup
 		for _, s := range stores {
 			wg.Go(func() { publish.Register(ctx, m, s, log, counters) })
@@ -77,6 +80,13 @@ func newWeb(f *config.File, g *group, log zerolog.Logger) (*web, error) {
 	}
 	w.certificates = watchCertificates(g.ctx, f, w.server.TLSConfig)
 	return w, err
+}
+
+// loaded takes over the hooks of a configuration that is in effect, which ends the daemon's own faults.
+func (w *web) loaded(f *config.File) {
+	hooks := outputs.Hooks(f)
+	w.hooks.Set(hooks)
+	w.faults.loaded(hooks)
 }
 
 func (w *web) serve(l net.Listener) error {

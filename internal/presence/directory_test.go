@@ -121,6 +121,13 @@ func testDirectory(t *testing.T, version string) {
 		}
 	}
 
+	for _, faults := range []Faults{HookFailed, HookFailed | Unheard, ReloadFailed, 0} {
+		last.Faults = faults
+		last.probe(t)
+		require.Contains(t, reader.discover(t), last.Peer)
+		require.NotContains(t, reader.directory.Statements(reader.Announcement, 0), "_e0'", "they are read only after a change")
+	}
+
 	for _, status := range []Status{
 		{Known: true, Carries: true, Phase: Soon, Connections: 1}, {Known: true, Phase: Hold, Drain: true, Connections: 40000},
 		{Known: true, Maintenance: true}, {Known: true, Carries: true, Leaving: true},

@@ -5,7 +5,7 @@
 // yields the connection IDs of all monitors. A server cannot list lock names, so each monitor spells out its
 // announcement in binary: it holds MARKER_cID_N for each bit N that is set.
 //
-//	byte 0     flags (bits 0 to 4) and a revision (bits 5 to 7) that changes with the other bytes
+//	byte 0     flags (bits 0 to 4) and a revision (bits 5 to 7) that changes with the other bytes and the Faults
 //	bytes 1-4  the instance number, big-endian
 //	bytes 5-   the name, a zero byte and the version, padded with zeros
 //	then       the bits of a Status
@@ -63,6 +63,8 @@ type Announcement struct {
 	Timing Timing
 	// Reach is read only while some monitor has a broken path, and only by one that announces its own: see reach.go.
 	Reach Reach
+	// Faults are those of the daemon itself: see faults.go.
+	Faults Faults
 }
 
 // Peer is another monitor's connection to one server.

@@ -28,6 +28,8 @@ type Memory struct {
 	// own is the monitor's latest record, and peers has those of the others, by instance.
 	own   record
 	peers map[uint32]record
+	// faults are those for which the revision of own stands.
+	faults Faults
 	// directories counts the directories that have been made.
 	directories uint32
 }
@@ -36,7 +38,10 @@ type Memory struct {
 func (m *Memory) encode(a Announcement) record {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.own = encode(a, m.own)
+	if a.Faults != m.faults {
+		m.own[0] += 1 << flagBits
+	}
+	m.own, m.faults = encode(a, m.own), a.Faults
 	return m.own
 }
 

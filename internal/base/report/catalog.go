@@ -81,7 +81,7 @@ const (
 	NeverPlanned
 	// MayPass is a fault that often ends by itself, so its alarm waits.
 	MayPass
-	// Notice is a fault that announces trouble and causes none yet. Until it is also a blocker, it comes last and holds up no script.
+	// Notice is a fault that is no trouble of the servers, or none yet. Until it is also a blocker, it comes last and holds up no script.
 	Notice
 
 	// FollowsLostReplica is a blocker that any unusable replica explains.

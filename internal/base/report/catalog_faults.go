@@ -78,6 +78,14 @@ var Faults = []Group{
 				"one](../setup/layouts.md#if-only-one-daemon-is-left) for ten minutes. Start another daemon, or run `lockstepctl ack`"},
 		{Code: "too_many_monitors", Verdict: Harmless,
 			Doc: "The cluster has more monitors than [one of them can see](../start/how-it-works.md#several-monitors)"},
+		{Code: CodeHookFailed, Verdict: Harmless, Traits: Notice,
+			Means: "What the hook does, such as moving an address or sending a mail, may not have been done.",
+			Doc: "The last delivery to a [hook](hooks.md) of a daemon has failed. The hook's next success, or a reload of that " +
+				"daemon, ends the fault"},
+		{Code: CodeReloadFailed, Verdict: Harmless, Traits: Notice,
+			Means: "That daemon keeps its previous configuration and passwords, and may not work after its next start.",
+			Doc: "A daemon has refused its last [reload](../operate/upgrading.md#change-the-configuration). Correct the " +
+				"cause, and reload again"},
 		{Code: "report_unreadable", Verdict: Unverifiable,
 			Doc: "A secondary cannot read [what the primary monitor reports](../start/how-it-works.md#roles), so its readiness is " +
 				"unknown. Run `lockstepctl explain` on the primary monitor"},

@@ -283,6 +283,10 @@ func (v AlarmView) escapesPrimaryMonitor(c Concern) bool {
 	switch {
 	case isOutageKey(c.Key):
 		return !v.outageReported()
+	case v.leftToDeputy(c):
+		return v.daemons.IsDeputy
+	case v.isOtherDaemonsFault(d.Code):
+		return false
 	case r == nil, r.Shortened, c.Key == keyNotReady, c.Key == keyBlocked, !v.hasFault(d.Server, d.Code):
 		return false
 	}

@@ -14,6 +14,8 @@ type Traffic struct {
 	Ports   []PortView
 	// Connections counts its connections by the name of the server.
 	Connections map[string]int
-	// Faults are added to those of the view.
+	// Faults are added to those of the view. The other monitors learn of hook_failed and reload_failed.
 	Faults []FaultView
+	// Unheard is true while all hooks that get this monitor's alarms have failed. Another monitor then raises the alarm for that.
+	Unheard bool
 }

@@ -63,8 +63,9 @@ type View struct {
 	TakenAt time.Time `json:"taken_at"`
 	TickMS  float64   `json:"tick_ms"`
 
-	facts Facts
-	gap   plannedGap
+	facts   Facts
+	daemons DaemonFacts
+	gap     plannedGap
 	// reported is Facts.Received once WithReport has merged it.
 	reported *report.Report
 }

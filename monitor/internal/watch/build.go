@@ -114,11 +114,12 @@ func (b *Builder) Sight(s *snapshot.Snapshot) planning.Sight {
 	return sight
 }
 
-// AddMonitorFaults adds the faults of the monitors themselves: their number, their ports and their paths to the servers.
+// AddMonitorFaults adds the faults of the monitors themselves: their number, their ports, their daemons and their paths to the servers.
 func (b *Builder) AddMonitorFaults(v *view.View, s *snapshot.Snapshot) {
 	v.Faults = append(v.Faults, tooManyMonitors(s.Rows, b.Rosters)...)
 	v.Faults = append(v.Faults, pairQuorum(b.Config.Quorum, b.Given.list(), b.List)...)
 	v.Faults = append(v.Faults, b.drains.traffic.Faults...)
+	b.addDaemonFaults(v)
 	addBrokenPaths(v, b.reach.daemons, s.Servers)
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // announce sets what the next probes say about this monitor. A passive one takes no locks: it only reads.
-func (el *elector) announce(fleet *executor.Fleet) {
+func (el *elector) announce(fleet *executor.Fleet, faults presence.Faults) {
 	if el.Config.Quorum == election.None {
 		return
 	}
@@ -24,7 +24,7 @@ func (el *elector) announce(fleet *executor.Fleet) {
 	if !el.Config.Passive {
 		a = el.Config.announcement(el.instance)
 		a.Flags |= el.handover.Flags()
-		a.Timing, a.Reach = presence.TimingOf(el.Env.Timing), el.reach.own
+		a.Timing, a.Reach, a.Faults = presence.TimingOf(el.Env.Timing), el.reach.own, faults
 	}
 	a.List, a.FullList, a.Follows = el.List.Digest(), el.List.FullDigest(), el.Members.Follows()
 	fleet.Announce(a)

@@ -42,7 +42,7 @@ func (w *Watcher) Tick(ctx context.Context, fleet *executor.Fleet) (again time.D
 
 // observe probes all servers. A monitor that was frozen for longer than a lease starts from what it sees now.
 func (w *Watcher) observe(ctx context.Context, fleet *executor.Fleet) ([]topology.Server, []locks.Row) {
-	w.elector.announce(fleet)
+	w.elector.announce(fleet, faultsToAnnounce(w.drains.traffic))
 	probes, rows := w.drains.observe(ctx, fleet)
 	w.Rosters = fleet.Rosters()
 	if frozen := w.clock.Now() - w.lastTick; w.lastTick != 0 && frozen >= w.timing.Lease {

@@ -34,7 +34,7 @@ func (c *carriers) total() view.Traffic {
 	sum := view.Traffic{Unused: true, Ports: []view.PortView{}, Connections: map[string]int{}}
 	for _, traffic := range list {
 		t := (*traffic)()
-		sum.Faults = append(sum.Faults, t.Faults...)
+		sum.Faults, sum.Unheard = append(sum.Faults, t.Faults...), sum.Unheard || t.Unheard
 		switch {
 		case t.Unused:
 			continue
