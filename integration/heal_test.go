@@ -145,6 +145,7 @@ func (h healable) healed(t *testing.T, rec operation.Record) {
 	require.NoError(t, err)
 	files = slices.DeleteFunc(files, func(file string) bool { return !strings.Contains(rec.Reason, file) })
 	require.Len(suite.Safety(t), files, 1, rec.Reason)
+	require.Equal(t, files[0], rec.SalvageFile, "the mail names the file")
 
 	p := h.Servers[primary[1]-'1']
 	decode := `mariadb-binlog --no-defaults -c "$1" | grep -avE '^/\*M?!100001 SET @@session.(gtid_seq_no|server_id)='`

@@ -47,11 +47,11 @@ func forceFromFull(t *testing.T, o testdb.Options) {
 
 	clients := []*client{mustConnect(t, old, testdb.RootUser)}
 	clients[0].exec("LOCK TABLES app.locked WRITE")
-	untilServers(t, m, 15*time.Second, "the forced failover is offered", func(testing.TB) bool {
+	untilServers(t, m, 15*time.Second, "the primary refuses clients", func(testing.TB) bool {
 		for idle, err := connectAs(t, old, testdb.AppUser); err == nil; idle, err = connectAs(t, old, testdb.AppUser) {
 			clients = append(clients, idle)
 		}
-		return hasRemedy("max_connections", "s1", "lockstepctl failover --force")(m.View())
+		return hasFault("max_connections", "s1")(m.View())
 	})
 	reply := accepted(t, m, forced)
 	require.Contains(t, reply.Plan.Notes[0], "no confirmed commit is lost")

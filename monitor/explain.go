@@ -22,6 +22,7 @@ import (
 type explainer struct {
 	*parts
 	checked bool // the background checks have answered, and all peers have been read, once
+	barring barring
 }
 
 // explain completes a view that has its servers.
@@ -40,9 +41,9 @@ func (b *explainer) explain(v *View, s *snapshot.Snapshot, primary int) {
 	b.Builder.AddBacklog(v, s, primary)
 	v.Notes = append(v.Notes, b.cautions(s)...)
 	b.Builder.AddStandby(v, s)
-	completeRemedies(v, b.leader.Adviser(s), findings)
-	view.BlamePaths(v)
 	b.trackOutage(v, s)
+	completeRemedies(v, b.leader.Adviser(s), findings, b.barring.mayPass(v, s.Now))
+	view.BlamePaths(v)
 	policy := &b.Env.Policy
 	view.FactsOf(v).LacksRebuildMethod = len(policy.RebuildCommand) == 0 && policy.RebuildUser == "" && !b.Planner.CustomRebuild
 }

@@ -3,6 +3,7 @@ package monitor
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
@@ -12,18 +13,42 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
+// barredFor is how long a primary must have kept new clients out before its replacement is offered. That is several times as long
+// as the fault of one slow login stays, and shorter than the grace of an alarm.
+const barredFor = report.FaultGrace / 2
+
+// barring is a time in which a primary has kept new clients out without a break.
+type barring struct {
+	server string
+	since  time.Duration
+}
+
+// mayPass takes in a view, and reports whether waiting may still end what keeps clients from its primary.
+func (b *barring) mayPass(v *View, now time.Duration) bool {
+	if v.Primary == nil || !slices.ContainsFunc(v.Faults, func(f FaultView) bool { return f.Server == v.Primary.Name && barsClients(f) }) {
+		*b = barring{}
+		return false
+	}
+	if b.server != v.Primary.Name {
+		*b = barring{v.Primary.Name, now}
+	}
+	return now-b.since < barredFor
+}
+
+func barsClients(f FaultView) bool { return report.Lookup(f.Code).Effect == report.BarsClients }
+
 // completeRemedies adds to the manual steps of each fault and blocker the operation that the catalog offers and the planner accepts.
-// findings are the faults as their checks have reported them.
-func completeRemedies(v *View, a act.Adviser, findings []snapshot.Fault) {
+// findings are the faults as their checks have reported them, and mayPass is the result of barring.mayPass.
+func completeRemedies(v *View, a act.Adviser, findings []snapshot.Fault, mayPass bool) {
 	for i, f := range v.Faults {
-		remedy, offered := a.Advise(withCases(v, f, findings))
+		remedy, offered := a.Advise(withCases(v, f, findings, mayPass))
 		if offered && !report.Lookup(f.Code).IsCommand(remedy, f.Server) { // a diagnosis says where to run a single command
 			remedy += view.Where(v)
 		}
 		v.Faults[i].Remedy = remedy
 	}
 	for i, b := range v.Readiness.Blockers {
-		problem := withCases(v, FaultView(b), findings)
+		problem := withCases(v, FaultView(b), findings, mayPass)
 		if b.Server == "" && awaitsFailover(v) {
 			problem.Case |= report.FailoverRefused
 		}
@@ -38,17 +63,22 @@ func completeRemedies(v *View, a act.Adviser, findings []snapshot.Fault) {
 	}
 }
 
-// awaitsFailover reports whether the primary has failed, and a monitor could carry out a forced failover.
-func awaitsFailover(v *View) bool { return v.Operations.Failed && v.Holder != HolderNone }
+// awaitsFailover reports whether the failure of the primary is confirmed, and a monitor could carry out a forced failover.
+func awaitsFailover(v *View) bool {
+	return v.Operations.Failed && !view.FactsOf(v).Outage.TooEarly && v.Holder != HolderNone
+}
 
 // withCases returns a problem with the circumstances that its check and the view know.
-func withCases(v *View, f FaultView, findings []snapshot.Fault) snapshot.Fault {
+func withCases(v *View, f FaultView, findings []snapshot.Fault, mayPass bool) snapshot.Fault {
 	problem := findingOf(f)
 	if i := slices.IndexFunc(findings, func(found snapshot.Fault) bool { return faultView(found) == f }); i >= 0 {
 		problem = findings[i]
 	}
 	if takesCommands(v) {
 		problem.Case |= report.Commandable
+	}
+	if mayPass && barsClients(f) {
+		problem.Case |= report.Recent
 	}
 	if view.NeedsRebuild(v, f.Server) {
 		problem.Case |= report.DataFault

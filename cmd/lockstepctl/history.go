@@ -132,20 +132,6 @@ func writes(r operation.Record) string {
 	return fmt.Sprintf("stopped %s, resumed %s, after %s", date(*r.WritesStoppedAt), date(*r.WritesResumedAt), outage(r))
 }
 
-// dataLoss says whether a failover can have lost a confirmed commit. Only the monitor that promoted the successor can rule that out.
-func dataLoss(r operation.Record) string {
-	i := slices.IndexFunc(r.Steps, func(s operation.StepRecord) bool { return s.Name == evidence.LossStep })
-	switch {
-	case i >= 0:
-		return clean(r.Steps[i].Detail)
-	case r.EndedAt == nil:
-		return "unknown until the failover has ended"
-	case r.TurnedAt == nil:
-		return "unknown: the record shows no promotion; if another failover followed, see that one"
-	}
-	return "unknown: the record has no check for it, as when the failover was interrupted or an earlier release ran it"
-}
-
 func showOperation(p *page, r operation.Record) {
 	turned, ended := "-", "-"
 	if r.TurnedAt != nil {
@@ -172,7 +158,8 @@ func showOperation(p *page, r operation.Record) {
 		{"Detail", or(r.Detail, "-")},
 	}
 	if r.Kind == operation.Failover {
-		summary = append(summary, []string{"Data loss", dataLoss(r)})
+		_, loss := r.DataLoss()
+		summary = append(summary, []string{"Data loss", clean(loss)})
 	}
 	p.table(nil, summary)
 	for _, o := range r.Overrides {

@@ -43,6 +43,9 @@ type Plan struct {
 	Steps            []Step
 	Then             [][]Step
 
+	// SalvageFile and Salvaged are those of the record, if the transactions were saved before the run.
+	SalvageFile string
+	Salvaged    int
 	// Replicated is how far a replica had applied the binary log of From when a failover was planned.
 	Replicated topology.LogPosition
 	// intent is what a monitor stores before the promotion; the zero value for a plan without one.

@@ -74,7 +74,7 @@ func PlanFlashback(c Cluster, p operation.Policy, r Request, f FlashbackFacts) (
 		if f.Begun.Exposed != "" {
 			plan.Reason += "; " + f.Begun.Exposed
 		}
-		plan.Steps, plan.Overrides = rest, k.overrides
+		plan.Steps, plan.Overrides, plan.SalvageFile = rest, k.overrides, f.Begun.File
 		return plan, nil
 	}
 	x.checkLog(k, x.t, j.primary, f.Inspected)

@@ -76,6 +76,7 @@ func Start(id string, plan Plan, p operation.Policy, r Request, s Servers) *Run 
 	run := &Run{Plan: plan, p: p, main: lane{steps: plan.Steps}, resendAt: map[string]time.Duration{}, outbox: new(allowance.Outbox)}
 	run.Record = operation.Record{ID: id, Kind: plan.Kind, From: plan.From, To: plan.To, Automatic: r.Automatic, RequestedBy: r.RequestedBy,
 		Reason: plan.Reason, Overrides: plan.Overrides, StartedAt: s.Wall(), Outcome: operation.Running, Steps: []operation.StepRecord{}}
+	run.Record.SalvageFile, run.Record.Salvaged = plan.SalvageFile, plan.Salvaged
 	run.journal = newJournal(&run.Record, s)
 	run.sessions = sessionKiller{journal: run.journal, keep: p.KeepConnections}
 	run.events = eventMover{journal: run.journal}

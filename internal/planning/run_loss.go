@@ -117,11 +117,11 @@ func (r *Run) recordLoss(at time.Time) {
 		unseen = "a shutdown"
 	}
 	step := operation.StepRecord{Name: evidence.LossStep, Server: to, StartedAt: at, Outcome: operation.Done,
-		Detail: "none, unless " + unseen + " released commits that were waiting for a replica on " + from +
+		Detail: evidence.LossNone + ", unless " + unseen + " released commits that were waiting for a replica on " + from +
 			", or semi-sync was turned off just before the failure; " +
 			from + " used lossless semi-sync when it last answered, and " + to + " has every commit that a replica acknowledged"}
 	if risk := cmp.Or(r.loss.risk, r.loss.lastingRisk(r.newest, from)); risk != "" {
-		step.Outcome, step.Detail = operation.Warned, "possible: "+risk
+		step.Outcome, step.Detail = operation.Warned, evidence.LossPossible+": "+risk
 	}
 	r.Record.Steps = append(r.Record.Steps, step)
 }

@@ -179,6 +179,7 @@ func (s saveTransactions) poll(x *execution) result {
 			saved += "; " + exposed
 		}
 		x.run.Record.Reason = saved + "; " + x.run.Record.Reason
+		x.run.Record.SalvageFile, x.run.Record.Salvaged = found.File, found.Transactions
 		return done(saved)
 	})
 }

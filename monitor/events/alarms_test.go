@@ -2,6 +2,7 @@ package events
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -196,7 +197,8 @@ func TestFailoverIsOneAlarm(t *testing.T) {
 		s.ops = []operation.Record{{ID: "1", Kind: operation.Failover, From: "s1", To: "s2", Outcome: operation.Done, Reason: "s1 is dead",
 			WritesStoppedAt: &stopped, WritesResumedAt: new(s.v.TakenAt), EndedAt: new(s.v.TakenAt), Warnings: []string{"s3 is late."}}}
 		mail := s.expect(time.Second, "failover_done s2 s1>s2 done")[0]
-		require.Equal(t, "s2 has replaced s1 as the primary. Writes stopped for 10s. Reason: s1 is dead. Warning: s3 is late.", mail.Reason)
+		require.Equal(t, "s2 has replaced s1 as the primary. Writes stopped for 10s. Reason: s1 is dead. Warning: s3 is late.",
+			mail.Reason[strings.LastIndex(mail.Reason, "\n")+1:])
 		require.Equal(t, "s1 has failed, and s2 is the new primary", mail.Summary)
 		s.state(1, "Down")
 		s.expect(absenceGrace/2, after...)

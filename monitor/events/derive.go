@@ -30,6 +30,7 @@ type Deriver struct {
 	outage       outageAlarm
 	servers      map[string]*serverAlarms
 	pastOutage   pastOutage
+	discards     discards
 	// faults are those of the last view, and those that have been raised and not cleared.
 	faults []faultAlarm
 	ops    map[string]string // outcome by id
@@ -67,6 +68,7 @@ func (d *Deriver) Next(v view.View, ops []operation.Record) []Event {
 	} else {
 		d.last.Primary, d.last.Monitor = v.Primary, v.Monitor
 	}
+	b.tellDiscards()
 	return b.out
 }
 
@@ -190,17 +192,18 @@ func (b *batch) operations(beginnings bool) {
 			tell("_started", r.Reason)
 		case !beginnings && before == operation.Running && r.Outcome != operation.Running:
 			retried, mayRetry := b.retriedByStopHook(r)
-			if mayRetry {
+			if mayRetry || b.awaitsVerdict(r) {
 				continue
 			}
 			b.d.ops[r.ID] = r.Outcome
 			switch {
 			case retried: // the last attempt tells the outcome
 			case r.Outcome == operation.Done:
-				tell("_done", story(r))
+				tell("_done", b.story(r))
+				b.noteDiscard(r)
 			case r.Kind == operation.Rejoin && r.Outcome == operation.Cancelled: // it has given way to healing, whose events follow
 			default:
-				tell("_failed", story(r))
+				tell("_failed", b.story(r))
 			}
 		}
 	}

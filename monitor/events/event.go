@@ -21,6 +21,7 @@
 //   - fault_cleared waits while the server is down or in an announced restart.
 //   - During an announced restart, replica_overdue, replication_stopped and fault_raised wait for that server, unless it is still
 //     the primary. Other faults must last 30 s.
+//   - failover_done and failover_failed wait for the next probes, which show whether another failover is possible.
 //   - A switchover that the stop hook repeats raises switchover_failed only for its last attempt, up to 30 s later.
 //
 // Work on a server does not hold back the faults rebuild_unfinished, not_healed, writable_beside_primary, fence_failed,

@@ -20,7 +20,7 @@ type pastOutage struct {
 
 // incident passes on the monitor's alarms and all-clears. A past outage joins the next of those, or else gets its own event.
 func (b *batch) incident() {
-	rest, remains := view.ApartFromSpares(&b.v)
+	rest, _ := view.ApartFromSpares(&b.v)
 	switch m, past := b.v.Alarm, &b.d.pastOutage; {
 	case m.Number != b.d.last.Alarm.Number && m.Number > 0:
 		name := Alarm
@@ -32,18 +32,25 @@ func (b *batch) incident() {
 		})
 		*past = pastOutage{}
 	case past.text == "":
-	case rest.Health == view.HealthOK && (!m.Open || m.OnlyLastMonitor && remains != ""):
-		headline := "The cluster is healthy again."
-		if remains != "" {
-			headline = "The servers are healthy again. " + remains
-		}
-		b.notify(AllClear, "Resolved: "+past.summary, headline+"\n\n"+past.text)
+	case b.allClearHeadline() != "":
+		b.notify(AllClear, "Resolved: "+past.summary, b.allClearHeadline()+"\n\n"+past.text)
 		*past = pastOutage{}
 	case rest.Health == view.HealthWarning && !past.raised && b.now.Sub(past.endedAt) >= pastOutageWait:
 		b.notify(Alarm, "Needs attention after an outage: "+past.summary,
 			"The cluster has had an outage, and is not healthy.\n\n"+past.text+" Run lockstepctl explain")
 		past.raised = true
 	}
+}
+
+// allClearHeadline is "" unless the cluster is healthy, and the monitor will send no all-clear of its own for that.
+func (b *batch) allClearHeadline() string {
+	switch rest, remains := view.ApartFromSpares(&b.v); {
+	case rest.Health != view.HealthOK, b.v.Alarm.Open && (!b.v.Alarm.OnlyLastMonitor || remains == ""):
+		return ""
+	case remains != "":
+		return "The servers are healthy again. " + remains
+	}
+	return "The cluster is healthy again."
 }
 
 // alarmIfFrozen speaks for a monitor that finishes no tick, and so cannot raise the alarm.

@@ -11,6 +11,13 @@ import (
 // commit can have been lost. The name is stored in the history.
 const LossStep = "check for data loss"
 
+// The words with which a finding on data loss begins.
+const (
+	LossNone     = "none"
+	LossPossible = "possible"
+	LossUnknown  = "unknown"
+)
+
 // Loss describes the confirmed commits that a successor can lack although it has applied all that the replicas have received.
 type Loss struct {
 	// Unreplicated and Filtered are "" if there are no such commits.

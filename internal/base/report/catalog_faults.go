@@ -179,7 +179,6 @@ var Faults = []Group{
 		{Code: "write_probe", Verdict: Harmless, Traits: FollowsOutage,
 			Doc: "The probe itself fails, for example because its table is missing or locked"},
 		{Code: "primary_busy", Verdict: MayBlock, Effect: StopsWrites,
-			Offers: []Offer{replacePrimary},
 			Doc: "Commits wait behind a [large commit](../operate/tuning.md#large-commits), or for a slow `fsync` of MySQL's " +
 				"binary log"},
 		{Code: "writes_locked", Verdict: MayBlock, Effect: StopsWrites,

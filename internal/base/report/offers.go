@@ -28,6 +28,8 @@ const (
 	Commandable
 	// FailoverRefused is an obstacle to a failover that is needed now, rather than forecast.
 	FailoverRefused
+	// Recent is a fault that keeps new clients out, and is still so recent that it can be a slow login or a burst of connections.
+	Recent
 	// Relocation is the answer to a request to move a replica, which can stay where it is.
 	Relocation
 	// Delayed is a delayed replica. A rebuild would destroy the earlier state that it exists to keep.
@@ -116,8 +118,8 @@ var (
 
 	acceptLoss = Offer{Operation: "failover", Force: true, If: FailoverRefused, Optional: true,
 		Text: "%[1]s, or accept the possible loss: %[2]s"}
-	// replacePrimary does not suit a client's lock, which is simpler to end, or a lack of acknowledgements,
-	// which a successor would have too.
-	replacePrimary = Offer{Operation: "failover", Force: true, If: OnPrimary | Commandable, Optional: true,
+	// replacePrimary is only for faults that waiting does not end, and so not for a large commit. Nor does it suit a client's lock,
+	// which is simpler to end, or a lack of acknowledgements, which a successor would have too.
+	replacePrimary = Offer{Operation: "failover", Force: true, If: OnPrimary | Commandable, Unless: Recent, Optional: true,
 		Text: "%[1]s. Or replace the primary: %[2]s"}
 )

@@ -36,6 +36,8 @@ func TestFlashbackIsAdvisedOnlyIfItIsAccepted(t *testing.T) {
 func TestForcedFailoverIsOfferedOnlyIfItIsAccepted(t *testing.T) {
 	t.Parallel()
 	c := obstructed(t, "MariaDB", "max_connections", time.Hour)
+	require.NotContains(t, c.remedies(), "--force", "it may be a burst")
+	c.pass(20 * time.Second)
 	require.Contains(t, c.remedies(), "lockstepctl failover --force")
 	c.net.cut("s1", "s2", c.w.now+time.Minute)
 	require.True(t, c.commitOn(c.servers[0]).acked)

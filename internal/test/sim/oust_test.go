@@ -65,8 +65,8 @@ func TestForceReplacesAPrimaryThatDoesNotServe(t *testing.T) {
 			for _, more := range []time.Duration{6 * time.Second, 8 * time.Second, 30 * time.Second} {
 				t.Run(fmt.Sprint(flavor, "/", obstacle, "/", more), func(t *testing.T) {
 					c := obstructed(t, flavor, obstacle, more)
-					require.Contains(t, fmt.Sprint(c.leader().View().Diagnoses), "Or replace the primary: lockstepctl failover --force")
-					require.True(t, c.mustRefuse(t, monitor.Command{Action: monitor.ActFailover}, "primary_up", "--force").Force)
+					require.NotContains(t, fmt.Sprint(c.leader().View().Diagnoses), "--force", "waiting may still help")
+					require.True(t, c.mustRefuse(t, monitor.Command{Action: monitor.ActFailover}, "primary_up", "answers, although").Force)
 
 					writes := c.writeDirectly(c.servers[0], 12*time.Second)
 					reply := c.mustAccept(t, forcedFailover)

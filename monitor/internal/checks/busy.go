@@ -141,7 +141,8 @@ func (b *busy) blindSpot() string {
 func (b *busy) report(s *snapshot.Snapshot, r *Report) {
 	if p := s.Server(b.server); p != nil && b.unsynced(p, s.Now) {
 		r.fault(CodePrimaryBusy, p.Name, "commits on "+p.Name+" wait for its binary log to reach the disk, and show no progress",
-			"wait if a large commit is running, and otherwise check the storage of "+p.Name)
+			"wait if a large commit is running, and otherwise check the storage of "+p.Name+
+				" (docs/operate/failover.md#a-primary-that-answers-but-does-not-serve)")
 		return
 	}
 	if b.last == noWork || !b.within(s, s.Timing.Interval+s.Timing.Timeout) {

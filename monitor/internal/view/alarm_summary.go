@@ -23,6 +23,8 @@ func (v AlarmView) allClearSummary(in report.Incident) string {
 // gravity is alarmHeadline in a few words.
 func (v AlarmView) gravity() string {
 	switch {
+	case v.lacksAllReplicas():
+		return "No writes"
 	case v.lacksWriter() && v.mayBeCutOff():
 		return v.Monitor.Name + " sees no working primary"
 	case v.lacksWriter():

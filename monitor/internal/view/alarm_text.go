@@ -97,6 +97,8 @@ func (v AlarmView) mayUndoWork(d Diagnosis) bool {
 
 func (v AlarmView) alarmHeadline() string {
 	switch {
+	case v.lacksAllReplicas():
+		return "Applications cannot write: the primary has no replica left."
 	case v.lacksWriter() && v.mayBeCutOff():
 		return "The monitor " + v.Monitor.Name + " sees no working primary."
 	case v.lacksWriter():

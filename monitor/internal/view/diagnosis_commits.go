@@ -35,6 +35,9 @@ func (v diagnoser) whyCommitsWait(d *Diagnosis) []FaultView {
 	if !idle {
 		return nil
 	}
+	if lone, found := v.findLonePrimary(); found {
+		means = sentences(lone.effect(), lone.data(), means)
+	}
 	if len(v.facts.Supply.Maintained) > 0 {
 		d.Happened, d.Means = v.facts.Supply.Maintained[0]+" is in maintenance, and no other replica acknowledges.", waits+"."
 		return nil

@@ -40,6 +40,9 @@ func (v diagnoser) lostMajority(tooFew FaultView) (Diagnosis, []FaultView) {
 		d.Happened = sentences(d.Happened, v.silenceOf([]string{f.Server}))
 	}
 	d.Happened = cmp.Or(d.Happened, "Most servers do not answer.")
+	if lone, found := v.findLonePrimary(); found {
+		d.Happened, d.Means = sentences(d.Happened, lone.effect()), sentences(lone.data(), d.Means)
+	}
 	return d, nil
 }
 

@@ -1,0 +1,59 @@
+package events
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+)
+
+func TestDiscardedTransactionsGetOneMail(t *testing.T) {
+	const file = "/salvage/a.binlog"
+	host, err := os.Hostname()
+	require.NoError(t, err)
+	begin := func(t *testing.T, file string, count int) *scene {
+		s := newScene(t)
+		s.v.Health = monitor.HealthWarning
+		s.ops = []operation.Record{{ID: "1", Kind: operation.Flashback, To: "s3", Outcome: operation.Done,
+			SalvageFile: file, Salvaged: count}}
+		s.expect(time.Minute)
+		return s
+	}
+	t.Run("no alarm is open", func(t *testing.T) {
+		s := begin(t, file, 2)
+		s.v.Health = monitor.HealthOK
+		require.Contains(t, s.expect(time.Hour, AllClear)[0].Reason, "on the host "+host+" (monitor m1), in this file:\n    "+file)
+	})
+	t.Run("an all-clear is owed", func(t *testing.T) {
+		s := begin(t, file, 2)
+		s.v.Health, s.v.Alarm.Open = monitor.HealthOK, true
+		s.expect(30 * time.Second)
+		s.v.Alarm.Number, s.v.Alarm.Open, s.v.Alarm.AllClear = 1, false, true
+		require.Contains(t, s.expect(time.Hour, AllClear)[0].Reason, file)
+	})
+	t.Run("a warning lasts", func(t *testing.T) {
+		s := begin(t, file, 2)
+		require.Contains(t, s.expect(time.Hour, Alarm)[0].Reason, file)
+		s.v.Health = monitor.HealthOK
+		require.NotContains(t, s.expect(time.Hour, AllClear)[0].Reason, file)
+	})
+	t.Run("the monitor stops", func(t *testing.T) {
+		s := begin(t, file, 2)
+		s.v.Tick = 0
+		require.Contains(t, s.d.Next(s.v, s.ops)[0].Reason, file)
+	})
+	t.Run("another monitor has written the file", func(t *testing.T) {
+		s := begin(t, file, 0)
+		s.v.Health = monitor.HealthOK
+		require.Contains(t, s.expect(time.Hour, AllClear)[0].Reason, "the host of the monitor that began the flashback")
+	})
+	t.Run("nothing was undone", func(t *testing.T) {
+		s := begin(t, "", 0)
+		s.v.Health = monitor.HealthOK
+		s.expect(time.Hour)
+	})
+}

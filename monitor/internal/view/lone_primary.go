@@ -1,0 +1,94 @@
+package view
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// lonePrimary is a primary that runs, while all its replicas are down.
+type lonePrimary struct {
+	*ServerView
+	replicas []string
+	// refused is set if each replica refuses connections, as a server does that has stopped. Silence can be a broken network.
+	refused bool
+	// complete is set if the replicas followed the primary when they last answered, and the primary has not restarted since.
+	complete bool
+	// unrivalled is set if a majority of all votes publishes the primary, so that no replica can have been promoted unseen.
+	unrivalled bool
+}
+
+// findLonePrimary looks at the server that is or was last the primary.
+func (v *View) findLonePrimary() (lone lonePrimary, found bool) {
+	p := v.server(v.facts.Outage.Primary)
+	if p == nil || p.Evidence != topology.Answered.String() || p.Source != "" || p.ReadOnly == nil {
+		return lone, false
+	}
+	lone = lonePrimary{ServerView: p, refused: true, complete: !*p.ReadOnly}
+	lone.unrivalled = v.isPrimary(p) && v.Monitor.Majority.Mode == election.MajorityOfAll
+	for _, s := range v.Servers {
+		switch down := slices.Contains(s.State, topology.LabelDown); {
+		case s.Name == p.Name, slices.Contains(s.State, topology.LabelWitness):
+		case !down, s.outOfReach(), s.unresolved():
+			return lone, false
+		default:
+			lone.replicas = append(lone.replicas, s.Name)
+			lone.refused = lone.refused && s.Evidence == topology.Refused.String()
+			lone.complete = lone.complete && s.Source == p.Name && s.facts.EverSeen && p.facts.StartedAt < s.facts.SeenAt
+		}
+	}
+	return lone, len(lone.replicas) > 0
+}
+
+// effect does not speak for clients that bypass Lockstep, unless the server keeps those from writing too.
+func (p lonePrimary) effect() string {
+	if *p.ReadOnly || p.SemiSync != nil && p.SemiSync.Lossless {
+		return "The primary " + p.Name + " runs, but applications cannot write to it."
+	}
+	return "The primary " + p.Name + " runs, but applications cannot write to it through Lockstep."
+}
+
+// data says whether the primary has all data; "" if that is not known.
+func (p lonePrimary) data() string {
+	switch {
+	case !p.complete:
+		return ""
+	case p.unrivalled:
+		return p.Name + " has all data."
+	}
+	return p.Name + " has all data, unless the network has failed and " + human.List(p.replicas, "or") + " was promoted on its other side."
+}
+
+// lacksAllReplicas reports whether the cluster has lost its majority with its replicas, and those have evidently stopped.
+func (v AlarmView) lacksAllReplicas() bool {
+	lone, found := v.findLonePrimary()
+	return found && lone.refused && v.hasFault("", CodeTooFewServers)
+}
+
+// SilentUntil advances the instant until which this monitor leaves the alarm of an outage to another one. The silence outlasts
+// its reason by a takeover, because the outage goes on for that long after a replica has returned.
+func (v AlarmView) SilentUntil(before, now time.Duration) time.Duration {
+	switch {
+	case !v.lacksWriter():
+		return 0
+	case v.anotherMonitorAlarms():
+		return now + v.takeoverTime()
+	}
+	return before
+}
+
+// anotherMonitorAlarms reports whether this monitor can leave the alarm of an outage to another one. If only the primary is left,
+// no monitor leads, but they all see one another there. The first by name speaks, and the others follow if the outage lasts,
+// because no monitor knows whether the hooks of another one work.
+func (v AlarmView) anotherMonitorAlarms() bool {
+	if _, found := v.findLonePrimary(); !found || !v.hasFault("", CodeTooFewServers) {
+		return false
+	}
+	return v.TakenAt.Sub(v.facts.Outage.Since).Abs() < report.WorkGrace && slices.ContainsFunc(v.Monitors, func(p PeerView) bool {
+		return !p.Self && p.Announced && p.AutoFailover && p.Name < v.Monitor.Name
+	})
+}
