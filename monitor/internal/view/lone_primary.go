@@ -82,10 +82,10 @@ func (v AlarmView) SilentUntil(before, now time.Duration) time.Duration {
 }
 
 // anotherMonitorAlarms reports whether this monitor can leave the alarm of an outage to another one. If only the primary is left,
-// no monitor leads, but they all see one another there. The first by name speaks, and the others follow if the outage lasts,
-// because no monitor knows whether the hooks of another one work.
+// no monitor leads, but they all see one another there. The first by name speaks, and the others follow if a hook fails, or if
+// the outage lasts, because the first monitor may have no hook.
 func (v AlarmView) anotherMonitorAlarms() bool {
-	if _, found := v.findLonePrimary(); !found || !v.hasFault("", CodeTooFewServers) {
+	if _, found := v.findLonePrimary(); !found || !v.hasFault("", CodeTooFewServers) || len(v.faultsWith(report.CodeHookFailed)) > 0 {
 		return false
 	}
 	return v.TakenAt.Sub(v.facts.Outage.Since).Abs() < report.WorkGrace && slices.ContainsFunc(v.Monitors, func(p PeerView) bool {
