@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // TestErrantReplica names a replica that goes on to replicate though it has a transaction
@@ -37,6 +39,20 @@ func TestErrantReplica(t *testing.T) {
 		require.False(t, hasFault("errant", "s1")(v) || hasFault("errant", "s2")(v), "%+v", v.Faults)
 		require.True(t, hasFault("errant", "s3")(v))
 		time.Sleep(2 * time.Millisecond)
+	}
+	drained := func(v monitor.View) bool { return slices.Contains(v.Servers[2].State, topology.LabelDrained) }
+	until(t, m, 15*time.Second, "its table is named", func(v monitor.View) bool {
+		return strings.Contains(faultText(v, "errant"), "UTC and have statements on app.errant")
+	})
+	require.False(t, drained(m.View()), "no row has changed")
+	s3.MustExec(t, "SET STATEMENT gtid_domain_id=7 FOR INSERT INTO app.errant VALUES (1)")
+	for _, x := range []running{m, second} {
+		v := until(t, x, 30*time.Second, "it gets no new readers", drained)
+		require.Regexp(t, `They were written .* UTC and changed rows of app\.errant$`, faultText(v, "errant"))
+	}
+	accepted(t, m, monitor.Command{Action: monitor.ActDrain, Server: "s2", Value: "on"})
+	for _, x := range []running{m, second} {
+		until(t, x, 15*time.Second, "it serves, because no other replica does", func(v monitor.View) bool { return !drained(v) })
 	}
 	until(t, m, 5*time.Second, "it is the only fault", func(v monitor.View) bool { return len(v.Faults) == 1 })
 	require.NoError(t, c.Servers[0].Kill())

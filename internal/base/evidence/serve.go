@@ -16,7 +16,8 @@ const (
 // MayServe says whether the data of a server is fit for a use. The primary is nil if it is not known.
 // Whether the server answers, replicates and keeps up is a question of health, which the caller asks as well.
 //
-// An errant replica keeps its readers, because it has all of the primary's transactions. A copy would spread the others.
+// An errant replica may serve reads, because it has all of the primary's transactions, although package replica prefers others to
+// one with an ErrantChange. A copy would spread the errant transactions.
 // A replica that has skipped transactions loses its readers.
 func MayServe(s, primary *topology.Server, use Use) Verdict {
 	switch {

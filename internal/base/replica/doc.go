@@ -5,5 +5,8 @@
 // can serve reads, [LastResort] chooses the replicas whose lag is within 10 s of the least. Each monitor decides this from its own
 // probes, and marks those servers in its view.
 //
+// A replica whose errant transactions have changed rows is [Avoided] while another replica is healthy. Each monitor decides that
+// too, from the finding that the primary monitor has stored, and labels the replica as drained.
+//
 // A router without a daemon takes further problems from package marks.
 package replica

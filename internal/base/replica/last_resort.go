@@ -19,6 +19,8 @@ type Candidate struct {
 	Delayed bool
 	// Applies is true if the server is read-only and its SQL thread runs, whatever its IO thread does.
 	Applies bool
+	// ChangedRows is true if errant transactions of the server are known to have changed rows.
+	ChangedRows bool
 }
 
 // LastResort says which servers get the readers while the primary serves none. There are none beside a healthy replica.
@@ -34,6 +36,14 @@ func LastResort(servers []Candidate) []bool {
 	}
 	for i, s := range servers {
 		chosen[i] = s.usable() && s.behind()-least <= lagSpread
+	}
+	for i, s := range servers {
+		if chosen[i] && !s.ChangedRows { // it can serve in place of the errant ones
+			for j, other := range servers {
+				chosen[j] = chosen[j] && !other.ChangedRows
+			}
+			break
+		}
 	}
 	return chosen
 }

@@ -80,12 +80,13 @@ func linesOf(steps []Step) (lines []string) {
 func TestStepsSetCommandsApart(t *testing.T) {
 	t.Parallel()
 	for action, want := range map[string][]string{
-		"":                              nil,
-		"Free space":                    {"Free space."},
-		"Set auto_failover = true":      {"Set auto_failover = true"},
-		"See docs/runbooks/errant.md":   {"See docs/runbooks/errant.md"},
-		"Wait, then lockstepctl resume": {"Wait, then lockstepctl resume"},
-		"START REPLICA on s3":           {"Run on s3:", "START REPLICA"},
+		"": nil,
+		"Mend it. 1. Look at s1. 2. Run: START SLAVE;": {"Mend it.", "1. Look at s1.", "2. Run:", "START SLAVE;"},
+		"Free space":                                          {"Free space."},
+		"Set auto_failover = true":                            {"Set auto_failover = true"},
+		"See docs/runbooks/errant.md":                         {"See docs/runbooks/errant.md"},
+		"Wait, then lockstepctl resume":                       {"Wait, then lockstepctl resume"},
+		"START REPLICA on s3":                                 {"Run on s3:", "START REPLICA"},
 		"Run: SET GLOBAL x=0; STOP SLAVE 'a' IO_THREAD on s3": {"Run on s3:", "SET GLOBAL x=0; STOP SLAVE 'a' IO_THREAD"},
 		"KILL 7 on s1, or wait":                               {"KILL 7 on s1, or wait."},
 		"lockstepctl rebuild s3":                              {"Run:", "lockstepctl rebuild s3"},

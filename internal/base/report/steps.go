@@ -26,6 +26,8 @@ const (
 
 var (
 	commandInRemedy = regexp.MustCompile(`(?:^|: )(?:` + ctlCommand + `|` + plainSQL + `|` + anySQL + `)`)
+	// nextNumber matches the end of a sentence before a numbered step.
+	nextNumber = regexp.MustCompile(`\. [1-9]\. [A-Z]`)
 	// needsNoFullStop matches a text that has one, or whose last clause has a command, a setting or a path that the operator might copy.
 	needsNoFullStop = regexp.MustCompile(`(?:(?:lockstepctl |SET |[A-Z]{4,} |[=/])[^,;:)]*|[A-Z]{4,}|; -- on \S+|[.:])$`)
 )
@@ -38,7 +40,11 @@ func (d Diagnosis) Steps() (steps []Step) {
 	rest := d.Action
 	for at := commandInRemedy.FindStringSubmatchIndex(rest); at != nil; at = commandInRemedy.FindStringSubmatchIndex(rest) {
 		part := func(name string) string { return string(commandInRemedy.ExpandString(nil, "$"+name, rest, at)) }
-		steps = append(steps, Step{Text: cmp.Or(rest[:at[0]], "Run") + part("where") + ":", Commands: []string{part("command")}})
+		text := cmp.Or(rest[:at[0]], "Run")
+		for next := nextNumber.FindStringIndex(text); next != nil; next = nextNumber.FindStringIndex(text) {
+			steps, text = append(steps, Step{Text: text[:next[0]+1]}), text[next[0]+2:]
+		}
+		steps = append(steps, Step{Text: text + part("where") + ":", Commands: []string{part("command")}})
 		rest = rest[at[1]:]
 	}
 	if rest = strings.TrimSpace(rest); rest == "" {

@@ -19,6 +19,7 @@
 //	               what those transactions did               restart, reset, restore, new primary
 //	harmless       that errant GTIDs changed no data         restart, reset, restore
 //	harmlessLogs   the same on MariaDB, and the cursor       restart, reset, restore
+//	errantContents their tables and times                    restart, reset, restore; a change of rows is also stored
 //	crashedTables  that the tables have been searched        restart
 //	activity       locks, dumps, a stalled applier           restart
 //	unconfigured   the connected replicas                    replacement

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -49,7 +50,7 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 	}{
 		"stopped":             {func(servers) {}, correction},
 		"the primary is lost": {func(s servers) { s[0].Evidence = topology.Refused }, correction},
-		"still applying":      {func(s servers) { s[1].Replication[0].SQL = "Yes" }, "run STOP SLAVE"},
+		"still applying":      {func(s servers) { s[1].Replication[0].SQL = "Yes" }, "Run STOP SLAVE"},
 		"DDL took effect":     {func(s servers) { s[1].Replication[0].ReadSQLError("Error '" + refuses11 + onQuery) }, interrupted},
 		"logged, not counted": {func(s servers) { s[1].SlavePos = writtenByS1(9) }, interrupted},
 		"no IO thread":        {func(s servers) { s[1].Replication[0].IO = "No" }, "keeps the relay log"},
@@ -62,10 +63,23 @@ func TestWhenTheCorrectionIsPrinted(t *testing.T) {
 		s := stoppedByFlush(t)
 		x.change(s.Servers)
 		s.Graph = topology.NewGraph(s.Servers)
-		remedy := adviseOnErrant(s, 1, topology.LogPosition{File: "bin.1", Offset: 400}).Remedy
+		remedy := adviseOnErrant(s, 1, errantFinding{}, logVerdict{checked: topology.LogPosition{File: "bin.1", Offset: 400}}).Remedy
 		require.Contains(t, remedy, x.want, name)
-		require.Equal(t, x.want == correction || x.want == condition, strings.Contains(remedy, "RESET"), name)
-		remedy = adviseOnErrant(s, 1, topology.LogPosition{}).Remedy
+		require.Equal(t, x.want == correction, strings.Contains(remedy, "RESET"), name)
+		remedy = adviseOnErrant(s, 1, errantFinding{}, logVerdict{}).Remedy
 		require.NotContains(t, remedy, "RESET", name)
 	}
+}
+
+func TestRemedyFollowsFromWhatWasRead(t *testing.T) {
+	t.Parallel()
+	s := stoppedByFlush(t)
+	s.Graph = topology.NewGraph(s.Servers)
+	found := errantFinding{ErrantChange: evidence.ErrantChange{Text: "They …", File: "bin.1", Offset: 400}}
+	remedy := func() string { return adviseOnErrant(s, 1, found, logVerdict{changed: true}).Remedy }
+	require.Contains(t, remedy(), "If they changed no data, follow")
+	found.harmless = true
+	require.Contains(t, remedy(), "may have interrupted", "the log lacks a transaction of the primary")
+	found.harmless, found.GTID = false, "0-2-11"
+	require.Equal(t, "read them on s2 (mariadb-binlog -v --start-position=400 bin.1)", remedy())
 }

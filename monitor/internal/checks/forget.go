@@ -24,6 +24,7 @@ func (c *Checks) forget(s *topology.Server, what change) {
 		{process | history | newPrimary, c.Errant.forgetSearch},
 		{process | history, c.harmless.forget},
 		{process | history, c.harmlessLogs.forget},
+		{process | history, c.errantContents.forget},
 		{process, c.crashedTables.searchAgain},
 		{process | demoted, c.damagedTables.searchAgain},
 

@@ -15,6 +15,9 @@ import (
 // maxFilesBack bounds the search for the file in which the errant transactions begin.
 const maxFilesBack = 50
 
+// headEvents begin a file: the format, the start of the encryption, and the state.
+const headEvents = 3
+
 var (
 	errLogGone = errors.New("the newest binary logs do not reach back to the first errant transaction")
 	// gtidEvent matches the event that begins a MariaDB transaction. BEGIN or XA START precedes all but a lone statement.
@@ -142,7 +145,6 @@ func (c *logCursor) advance(ctx context.Context, log *binlogPages, q logQuestion
 
 // cursorBefore returns a cursor at the start of the newest file that precedes the errant transactions.
 func cursorBefore(ctx context.Context, log *binlogPages, files []topology.LogPosition, known uint64) (logCursor, error) {
-	const headEvents = 3 // the format, the start of the encryption, and the state
 	for _, file := range slices.Backward(files[max(len(files)-maxFilesBack, 0):]) {
 		head, err := log.events(ctx, file, headEvents)
 		if err != nil {

@@ -26,8 +26,16 @@ const quietFor = 2 * time.Second
 type harmlessLogs struct {
 	queries *queries[logReading]
 	runs    map[string]*replicaLog
-	// found has, for each such replica, the last event that was read.
-	found map[string]topology.LogPosition
+	// verdicts are about this tick's probes.
+	verdicts map[string]logVerdict
+}
+
+// logVerdict is the answer to a logQuestion. The zero value is no answer.
+type logVerdict struct {
+	// checked is the last event that was read, if all errant transactions are harmless.
+	checked topology.LogPosition
+	// changed is true if one of them may have changed data, or has displaced a transaction of the primary.
+	changed bool
 }
 
 // replicaLog is what is known about the binary log of one run of a replica.
@@ -47,7 +55,7 @@ type logReading struct {
 }
 
 func newHarmlessLogs() *harmlessLogs {
-	return &harmlessLogs{queries: newQueries[logReading](), runs: map[string]*replicaLog{}, found: map[string]topology.LogPosition{}}
+	return &harmlessLogs{queries: newQueries[logReading](), runs: map[string]*replicaLog{}, verdicts: map[string]logVerdict{}}
 }
 
 // logQuestion asks whether all errant transactions of a replica are harmless.
@@ -90,7 +98,7 @@ func (c *harmlessLogs) poll(ctx context.Context, e *env.Env, in Input) {
 			delete(c.queries.next, a.server)
 		}
 	}
-	clear(c.found)
+	clear(c.verdicts)
 	primary := slices.IndexFunc(in.Servers, func(s topology.Server) bool { return s.Name == in.Primary && s.EverSeen })
 	for i := range in.Servers {
 		s := &in.Servers[i]
@@ -119,9 +127,11 @@ func (c *harmlessLogs) pollReplica(ctx context.Context, e *env.Env, in Input, s,
 		c.skipToEnd(ctx, in, s, run)
 	case answer == topology.Yes:
 		if in.Now >= run.writtenAt+quietFor {
-			c.found[s.Name] = run.cursor.LogPosition
+			c.verdicts[s.Name] = logVerdict{checked: run.cursor.LogPosition}
 		}
-	case answer != topology.No && c.queries.isDue(s, in.Now):
+	case answer == topology.No:
+		c.verdicts[s.Name] = logVerdict{changed: true}
+	case c.queries.isDue(s, in.Now):
 		reading, log := logReading{run: run, cursor: run.cursor}, &binlogPages{in.Fleet.Scans(), *s}
 		c.queries.start(ctx, s.Name, in.Now+harmlessRetry, func() (logReading, error) {
 			err := reading.cursor.advance(ctx, log, q)
@@ -149,7 +159,10 @@ func (c *harmlessLogs) skipToEnd(ctx context.Context, in Input, s *topology.Serv
 func (*harmlessLogs) report(*env.Env, *snapshot.Snapshot, *Report) {}
 
 // HarmlessReplicas names the MariaDB replicas whose errant transactions are all harmless, as of this tick's probes.
-func (c *Checks) HarmlessReplicas() []string { return slices.Sorted(maps.Keys(c.harmlessLogs.found)) }
+func (c *Checks) HarmlessReplicas() []string {
+	verdicts := c.harmlessLogs.verdicts
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(verdicts)), func(server string) bool { return verdicts[server].changed })
+}
 
 func (c *harmlessLogs) forget(server string) {
 	c.queries.outdate(server)

@@ -38,6 +38,7 @@ func (c *Checks) schedule() []scheduled {
 		{c.crashedTables, ordinary}, // the server is not used until the search has ended
 		{c.harmless, ordinary},      // an errant transaction counts as harmful until then
 		{c.harmlessLogs, ordinary},
+		{c.errantContents, ordinary},
 		{c.binlogSizes, ordinary},
 		{c.damagedTables, ordinary}, // it can take minutes, and a damaged table can still be repaired after a promotion
 		{&c.events, ordinary},

@@ -142,6 +142,9 @@ func (v diagnoser) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 		d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text), Means: report.Lookup(f.Code).Means,
 			outlook: v.failoverOutlook(blockers...)}
 		v.remedy(&d, f)
+		if s := v.server(f.Server); s != nil && f.Code == codeErrant {
+			d.Happened = sentences(d.Happened, v.describeReaders(s))
+		}
 		if v.facts.LacksRebuildMethod && report.Is(f.Code, report.NeedsRebuild) {
 			d.Means = sentences(d.Means, "A rebuild asks for an administrator's login, or takes it as -u USER -p.")
 		}

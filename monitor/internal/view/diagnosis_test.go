@@ -78,7 +78,8 @@ func TestDiagnosesNameOnlyRootCauses(t *testing.T) {
 			v.Faults, v.facts.LacksRebuildMethod = []FaultView{{Code: "errant", Server: "s3", Text: "s3 is errant",
 				Remedy: "lockstepctl rebuild s3"}}, true
 			block(v, "no_acknowledger")
-		}, []string{"s3 is errant. Its data may differ from the primary's, and it is not promoted. " +
+		}, []string{"s3 is errant. s3 still gets new readers; to stop that, run lockstepctl drain set s3. " +
+			"Its data may differ from the primary's, and it is not promoted. " +
 			"A rebuild asks for an administrator's login, or takes it as -u USER -p." + atRisk + "lockstepctl rebuild s3"}},
 		"a former primary": {func(v *View) {
 			v.Servers[2].State = nil

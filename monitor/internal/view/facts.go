@@ -55,6 +55,8 @@ type ServerFacts struct {
 	Stalled bool
 	// Filter is the replication filter for which the server is drained.
 	Filter string
+	// ChangedRows is true if errant transactions of the server are known to have changed rows, and Avoided if it is drained for that.
+	ChangedRows, Avoided bool
 	// Marks is what a passive monitor has read for its routers, beyond the labels.
 	Marks marks.Verdict
 	// StartedAt, SeenAt and EverSeen are those of the probe.

@@ -26,6 +26,7 @@ func (v *View) markLastResort() {
 
 func (s *ServerView) asCandidate(leaseMS int64) replica.Candidate {
 	c := replica.Candidate{Problems: replica.Check(s.State, s.ProbeAgeMS, leaseMS) | s.facts.Marks.Problems}
+	c.ChangedRows = s.facts.ChangedRows
 	if s.LagMS != nil {
 		c.Lag = topology.Lag{Known: true, Behind: time.Duration(*s.LagMS) * time.Millisecond, Least: s.LagAtLeast, Source: s.LagSource}
 	}

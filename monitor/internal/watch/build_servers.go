@@ -40,6 +40,7 @@ func (b *Builder) addServers(v *view.View, s *snapshot.Snapshot, primary int, to
 		}
 		v.Monitor.PrimaryLockHeld = v.Monitor.PrimaryLockHeld || s.Rows[i].PrimaryLock.State == locks.Self
 	}
+	view.AvoidErrant(v, b.Views.Load())
 }
 
 // addPeer reports a holder of the server lock that runs with other settings, or
@@ -92,6 +93,7 @@ func (b *Builder) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 	if unfit := evidence.MayServe(sv, reference, evidence.Reads); !unfit.OK() {
 		v.Unfit = unfit[0].Text
 	}
+	facts.ChangedRows = b.Store.ErrantChanges.Get()[sv.Name].Lasts(sv, reference)
 	facts.Filter = drainingFilter(evidence.Scene{Servers: s.Servers, Graph: s.Graph, Primary: primary}, i, &b.Env.Policy)
 	v.Flavor, v.Version, v.ServerID = sv.Flavor.String(), sv.Version.Text, sv.ServerID
 	v.CurrentPos, v.BinlogPos = sv.CurrentPos.String(), sv.BinlogPos.String()

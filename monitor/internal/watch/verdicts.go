@@ -45,6 +45,7 @@ func (w *Watcher) check(ctx context.Context, fleet *executor.Fleet, probes []top
 		Leads: w.elector.leads(), Primary: primary, TLS: w.Store.Primary.ReplicationTLS(), Moving: w.Runner.Moving(),
 		Released: w.Runner.Released, Crashed: w.Store.State().Crashed, Rollovers: w.Store.Rollovers.Get(), Doubts: w.Store.Doubt.News(),
 		Recorded: w.Store.State().Primary, Reported: view.FactsOf(w.Views.Load()).Received.Report, Local: local,
+		ErrantChanges: w.Store.ErrantChanges.Get(), Dater: w.dater(fleet),
 	})
 	w.trackReach(servers, local, now)
 	w.reach.annotate(servers)
@@ -64,6 +65,14 @@ func (w *Watcher) check(ctx context.Context, fleet *executor.Fleet, probes []top
 	drainUnfit(servers, primary, &w.Env.Policy)
 	drainFiltered(servers, primary, &w.Env.Policy)
 	return w.judge(servers, now)
+}
+
+// dater is nil for a fleet whose servers need not be at the configured addresses, and in a watcher without an actor.
+func (w *Watcher) dater(fleet *executor.Fleet) executor.BinlogDater {
+	if dater, ok := w.Planner.Binlogs.(executor.BinlogDater); ok && fleet.Visitor != nil {
+		return dater
+	}
+	return nil
 }
 
 // judge derives the evidence against a primary that answers and has failed all the same. It changes no server of its
