@@ -24,8 +24,6 @@ type alarms struct {
 
 	last               report.Message
 	sentAt, observedAt time.Duration
-	// silentUntil is for how long the alarm of an outage is left to another monitor.
-	silentUntil time.Duration
 }
 
 // review completes a view that has its report.
@@ -45,11 +43,9 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 		alarm, concerns = &a.own, status.OwnConcerns(all, a.shared.News() >= 0, a.own.Incident.Outage)
 		a.own.Observe(status.SituationOf(concerns), elapsed)
 	}
-	if a.silentUntil = status.SilentUntil(a.silentUntil, s.Now); s.Now >= a.silentUntil {
-		if message, due := status.NextMessage(alarm, concerns); due {
-			message.Number = a.last.Number + 1
-			a.last, a.sentAt = message, s.Now
-		}
+	if message, due := status.NextMessage(alarm, concerns); due {
+		message.Number = a.last.Number + 1
+		a.last, a.sentAt = message, s.Now
 	}
 	v.Alarm = a.last
 	v.Alarm.Open, v.Alarm.OnlyLastMonitor = alarm.Incident.Open(), alarm.Incident.Code == report.CodeLastMonitor

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/events"
 )
@@ -66,7 +65,8 @@ func TestUndoneTransactionsAreMailed(t *testing.T) {
 	})
 }
 
-func TestLossOfAllReplicasSendsOneAlarm(t *testing.T) {
+// Without a majority each monitor raises the alarm, because none knows whether another has a working hook.
+func TestAlarmAfterTheLossOfAllReplicas(t *testing.T) {
 	t.Parallel()
 	begin := func(t *testing.T) (*cluster, *mailbox) {
 		t.Helper()
@@ -81,32 +81,19 @@ func TestLossOfAllReplicasSendsOneAlarm(t *testing.T) {
 		t.Run(first+" returns first", func(t *testing.T) {
 			t.Parallel()
 			c, box := begin(t)
-			text := box.expect(3*time.Minute, "alarm")
+			text := box.expect(3*time.Minute, "alarm", "alarm", "alarm")
 			require.Regexp(t, "^Applications cannot write", text)
 			require.Contains(t, text, "s1 has all data, unless the network has failed and s2 or s3 was promoted")
 			c.byName(first).boot()
 			box.expect(3 * time.Second)
 			c.byName(map[string]string{"s2": "s3", "s3": "s2"}[first]).boot()
-			box.expect(3*time.Minute, "all_clear")
+			box.expect(3*time.Minute, "all_clear", "all_clear", "all_clear")
 		})
 	}
-	t.Run("the first monitor dies before its alarm", func(t *testing.T) {
-		t.Parallel()
-		c, box := begin(t)
-		box.expect(10 * time.Second)
-		c.killForGood(c.monitors[0])
-		box.expect(time.Minute, "alarm")
-	})
-	t.Run("nobody answers the alarm", func(t *testing.T) {
-		t.Parallel()
-		_, box := begin(t)
-		box.expect(report.WorkGrace, "alarm")
-		box.expect(time.Minute, "alarm", "alarm")
-	})
 	t.Run("the primary has restarted", func(t *testing.T) {
 		t.Parallel()
 		c, box := begin(t)
 		c.crash(c.byName("s1"), false, 3*time.Second)
-		require.NotContains(t, box.expect(2*time.Minute, "alarm"), "has all data")
+		require.NotContains(t, box.expect(2*time.Minute, "alarm", "alarm", "alarm"), "has all data")
 	})
 }

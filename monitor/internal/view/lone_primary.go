@@ -2,10 +2,8 @@ package view
 
 import (
 	"slices"
-	"time"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -67,28 +65,4 @@ func (p lonePrimary) data() string {
 func (v AlarmView) lacksAllReplicas() bool {
 	lone, found := v.findLonePrimary()
 	return found && lone.refused && v.hasFault("", CodeTooFewServers)
-}
-
-// SilentUntil advances the instant until which this monitor leaves the alarm of an outage to another one. The silence outlasts
-// its reason by a takeover, because the outage goes on for that long after a replica has returned.
-func (v AlarmView) SilentUntil(before, now time.Duration) time.Duration {
-	switch {
-	case !v.lacksWriter():
-		return 0
-	case v.anotherMonitorAlarms():
-		return now + v.takeoverTime()
-	}
-	return before
-}
-
-// anotherMonitorAlarms reports whether this monitor can leave the alarm of an outage to another one. If only the primary is left,
-// no monitor leads, but they all see one another there. The first by name speaks, and the others follow if a hook fails, or if
-// the outage lasts, because the first monitor may have no hook.
-func (v AlarmView) anotherMonitorAlarms() bool {
-	if _, found := v.findLonePrimary(); !found || !v.hasFault("", CodeTooFewServers) || len(v.faultsWith(report.CodeHookFailed)) > 0 {
-		return false
-	}
-	return v.TakenAt.Sub(v.facts.Outage.Since).Abs() < report.WorkGrace && slices.ContainsFunc(v.Monitors, func(p PeerView) bool {
-		return !p.Self && p.Announced && p.AutoFailover && p.Name < v.Monitor.Name
-	})
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
-	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -40,17 +39,4 @@ func TestLonePrimaryHasAllDataOnlyIfThatIsCertain(t *testing.T) {
 		}
 		require.Regexp(t, c.want, text, name)
 	}
-}
-
-func TestAlarmIsNotLeftToAMonitorWhoseHookMayFail(t *testing.T) {
-	t.Parallel()
-	v := AlarmView{&View{Monitor: MonitorView{Name: "m2"}, Monitors: []PeerView{{Name: "m1", Announced: true, AutoFailover: true}},
-		Faults: []FaultView{{Code: CodeTooFewServers}}, Servers: []ServerView{
-			{Name: "s1", Evidence: topology.Answered.String(), ReadOnly: new(false)},
-			{Name: "s2", State: []string{topology.LabelDown}},
-		}}}
-	v.facts.Outage.Primary = "s1"
-	require.True(t, v.anotherMonitorAlarms())
-	v.Faults = append(v.Faults, FaultView{Code: report.CodeHookFailed})
-	require.False(t, v.anotherMonitorAlarms())
 }
