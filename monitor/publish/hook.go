@@ -96,7 +96,7 @@ func (h *Hooks) Set(list []Hook) {
 		for _, outcome := range outcomes {
 			h.counters.runs.WithLabelValues(hook.Name, outcome) // a first failure is an increase then
 		}
-		w := &worker{hooks: h, name: hook.Name, hook: hook, more: make(chan struct{}, 1),
+		w := &worker{hooks: h, name: hook.Name, hook: hook, more: make(chan struct{}, 1), interrupt: func() {},
 			failures: map[string]HookFailure{}, newest: map[string]string{}, repetitions: map[string]repetition{}}
 		h.workers = append(h.workers, w)
 		h.wg.Go(w.run)
@@ -169,7 +169,9 @@ type worker struct {
 	failures    map[string]HookFailure
 	newest      map[string]string
 	repetitions map[string]repetition
-	repeating   attemptUnderWay
+	// repeating is the cluster of the last repetition, and interrupt ends that attempt.
+	repeating string
+	interrupt context.CancelFunc
 }
 
 func (w *worker) current() Hook {
@@ -195,6 +197,7 @@ func (w *worker) put(e Event) {
 		w.queue = slices.Delete(w.queue, 0, 1)
 	}
 	w.queue = append(w.queue, e)
+	w.interrupt()
 	w.hooks.counters.queue.WithLabelValues(w.name).Set(float64(len(w.queue)))
 	w.mu.Unlock()
 	if dropped {
@@ -279,7 +282,7 @@ func (w *worker) deliver(ctx context.Context, e Event, retry bool) {
 	for attempt := 1; ; attempt++ {
 		began, hook := time.Now(), w.current()
 		output, err := w.attempt(ctx, hook, e, body)
-		if superseded := !retry && ctx.Err() != nil; superseded {
+		if interrupted := !retry && ctx.Err() != nil; interrupted {
 			return
 		}
 		l := w.hooks.log.Info()

@@ -39,7 +39,8 @@ func (w *worker) failure(cluster string) (HookFailure, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f, failed := w.failures[cluster]
-	_, f.Repeats = w.repetitions[cluster]
+	r, waits := w.repetitions[cluster]
+	f.Repeats = waits && !r.dormant
 	return f, failed
 }
 

@@ -14,6 +14,8 @@ const repeatInterval = time.Minute
 type repetition struct {
 	event Event
 	due   time.Time
+	// dormant is true if the last turn was skipped, as on a daemon that has stopped being the primary monitor.
+	dormant bool
 }
 
 // RepeatWhile makes the hooks that move an address repeat a failed primary_found or primary_changed once a minute, while the
@@ -35,16 +37,10 @@ func (w *worker) supersede(e Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.newest[e.Cluster] = e.ID
-	if r, waits := w.repetitions[e.Cluster]; waits && w.repeating.id == r.event.ID {
-		w.repeating.cancel()
-	}
 	delete(w.repetitions, e.Cluster)
-}
-
-// attemptUnderWay lets a newer event about the primary end a repetition that hangs.
-type attemptUnderWay struct {
-	id     string
-	cancel context.CancelFunc
+	if w.repeating == e.Cluster {
+		w.interrupt()
+	}
 }
 
 // repeatSoon follows a change of the hook, which may have repaired it. The caller holds w.mu.
@@ -63,11 +59,15 @@ func (w *worker) takeRepetition(cancel context.CancelFunc) (e Event, sleep time.
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	sleep = refreshNames
+	if len(w.queue) > 0 { // put has woken the worker
+		return Event{}, sleep
+	}
 	for cluster, r := range w.repetitions {
 		left := time.Until(r.due)
 		if left <= 0 {
-			w.repetitions[cluster] = repetition{event: r.event, due: time.Now().Add(repeatInterval)}
-			w.repeating = attemptUnderWay{id: r.event.ID, cancel: cancel}
+			r.due = time.Now().Add(repeatInterval)
+			w.repetitions[cluster] = r
+			w.repeating, w.interrupt = cluster, cancel
 			return r.event, 0
 		}
 		sleep = min(sleep, left)
@@ -76,7 +76,7 @@ func (w *worker) takeRepetition(cancel context.CancelFunc) (e Event, sleep time.
 }
 
 // repeat makes one attempt at a repetition that is due, and returns how long the worker may sleep. It runs only while the queue is
-// empty, and never beside another delivery, which it could overtake.
+// empty, and never beside another delivery, which it could overtake. A new event ends the attempt, which may hang.
 func (w *worker) repeat() time.Duration {
 	ctx, cancel := context.WithCancel(w.hooks.ctx)
 	defer cancel()
@@ -88,6 +88,13 @@ func (w *worker) repeat() time.Duration {
 	e.PrimaryMonitor, e.Missed = v.Monitor.Primary, 0
 	if v.Primary != nil && *v.Primary == *e.Primary && w.current().wants(e) {
 		w.deliver(ctx, e, false)
+		return 0
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r, waits := w.repetitions[e.Cluster]; waits {
+		r.dormant = true
+		w.repetitions[e.Cluster] = r
 	}
 	return 0
 }

@@ -132,6 +132,9 @@ func TestAddressIsRepeatedOnlyWhileItIsRight(t *testing.T) {
 			m.runsAfter(time.Second)
 			change(m)
 			require.Equal(t, "1 1", m.runsAfter(time.Hour))
+			for _, f := range m.hooks.Failures("shop") {
+				require.False(t, f.Repeats)
+			}
 		})
 	}
 	withMover(t, "superseded during its retries", unchanged, func(t *testing.T, m *mover) {
@@ -182,7 +185,14 @@ func TestWhatEndsAFailure(t *testing.T) {
 }
 
 // A host that has lost the primary must drop its virtual address at once.
-func TestNewerEventEndsAHangingRepetition(t *testing.T) {
+func TestNewEventEndsAHangingRepetition(t *testing.T) {
+	for _, cluster := range []string{"shop", "another"} {
+		t.Run(cluster, func(t *testing.T) { loseWhileRepeating(t, cluster) })
+	}
+}
+
+func loseWhileRepeating(t *testing.T, cluster string) {
+	t.Helper()
 	m := newMover(t, unchanged)
 	m.offer(1, PrimaryChanged)
 	require.Eventually(t, func() bool { return len(m.hooks.Failures("shop")) > 0 }, time.Minute, time.Millisecond)
@@ -193,8 +203,10 @@ func TestNewerEventEndsAHangingRepetition(t *testing.T) {
 		_, err := os.Stat(filepath.Join(m.dir, "hanging"))
 		return err == nil
 	}, time.Minute, time.Millisecond)
-	m.offer(2, PrimaryLost)
+	lost := event(2)
+	lost.Name, lost.Cluster = PrimaryLost, cluster
+	m.hooks.Offer(lost)
 	require.Eventually(t, func() bool { return m.runs() == "1 1 1 2" }, time.Minute, time.Millisecond)
 	require.NoError(t, m.hooks.Close(t.Context()))
-	require.Empty(t, m.hooks.Failures("shop"))
+	require.Empty(t, m.hooks.Failures(cluster))
 }
