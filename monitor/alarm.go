@@ -48,7 +48,7 @@ func (a *alarms) review(v *View, s *snapshot.Snapshot) {
 		a.last, a.sentAt = message, s.Now
 	}
 	v.Alarm = a.last
-	v.Alarm.Open, v.Alarm.OnlyLastMonitor = alarm.Incident.Open(), alarm.Incident.Code == report.CodeLastMonitor
+	v.Alarm.Open, v.Alarm.OnlyMonitors = alarm.Incident.Open(), report.Is(alarm.Incident.Code, report.OfMonitors)
 	a.saveIncident(s)
 }
 

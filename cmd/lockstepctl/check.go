@@ -121,7 +121,7 @@ func clusterFindings(v monitor.View) []finding {
 	}
 	for _, f := range distinct(v.Faults) {
 		label := labelFault
-		if f.Code == problems.CodeLastMonitor || problems.IsDaemonFault(f.Code) { // check runs before the start or reload that ends them
+		if problems.Is(f.Code, problems.OfMonitors) { // check runs before the start or reload that ends them
 			label = "warning"
 		}
 		all = append(all, finding{label, f.Text, arrow(f.Remedy)})

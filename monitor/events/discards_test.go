@@ -7,8 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestDiscardedTransactionsGetOneMail(t *testing.T) {
@@ -40,6 +42,14 @@ func TestDiscardedTransactionsGetOneMail(t *testing.T) {
 		require.Contains(t, s.expect(time.Hour, Alarm)[0].Reason, file)
 		s.v.Health = monitor.HealthOK
 		require.NotContains(t, s.expect(time.Hour, AllClear)[0].Reason, file)
+	})
+	t.Run("a fault of a daemon lasts", func(t *testing.T) {
+		s := begin(t, file, 2)
+		s.v.Faults, s.v.Alarm.Open, s.v.Alarm.OnlyMonitors = []monitor.FaultView{{Code: report.CodeHookFailed}}, true, true
+		for i := range s.v.Servers {
+			s.v.Servers[i].Evidence = topology.Answered.String()
+		}
+		require.Contains(t, s.expect(time.Minute, "fault_raised hook_failed", AllClear)[1].Reason, file)
 	})
 	t.Run("the monitor stops", func(t *testing.T) {
 		s := begin(t, file, 2)

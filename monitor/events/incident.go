@@ -20,7 +20,7 @@ type pastOutage struct {
 
 // incident passes on the monitor's alarms and all-clears. A past outage joins the next of those, or else gets its own event.
 func (b *batch) incident() {
-	rest, _ := view.ApartFromSpares(&b.v)
+	rest, _ := view.ApartFromMonitors(&b.v)
 	switch m, past := b.v.Alarm, &b.d.pastOutage; {
 	case m.Number != b.d.last.Alarm.Number && m.Number > 0:
 		name := Alarm
@@ -44,8 +44,8 @@ func (b *batch) incident() {
 
 // allClearHeadline is "" unless the cluster is healthy, and the monitor will send no all-clear of its own for that.
 func (b *batch) allClearHeadline() string {
-	switch rest, remains := view.ApartFromSpares(&b.v); {
-	case rest.Health != view.HealthOK, b.v.Alarm.Open && (!b.v.Alarm.OnlyLastMonitor || remains == ""):
+	switch rest, remains := view.ApartFromMonitors(&b.v); {
+	case rest.Health != view.HealthOK, b.v.Alarm.Open && (!b.v.Alarm.OnlyMonitors || remains == ""):
 		return ""
 	case remains != "":
 		return "The servers are healthy again. " + remains

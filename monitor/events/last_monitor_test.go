@@ -11,14 +11,21 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-func TestLastMonitorDoesNotTurnAShortOutageIntoAnAlarm(t *testing.T) {
+func TestFaultsOfMonitorsDoNotTurnAShortOutageIntoAnAlarm(t *testing.T) {
+	for _, code := range []string{report.CodeLastMonitor, report.CodeHookFailed, report.CodeReloadFailed} {
+		t.Run(code, func(t *testing.T) { shortOutageBeside(t, code) })
+	}
+}
+
+func shortOutageBeside(t *testing.T, code string) {
+	t.Helper()
 	s := newScene(t)
 	for i := range s.v.Servers {
 		s.v.Servers[i].Evidence = topology.Answered.String()
 	}
-	s.v.Health, s.v.Faults = monitor.HealthWarning, []monitor.FaultView{{Code: report.CodeLastMonitor, Text: report.SparesLostText}}
-	s.v.Alarm.Open, s.v.Alarm.OnlyLastMonitor = true, true
-	s.expect(time.Minute, "fault_raised last_monitor")
+	s.v.Health, s.v.Faults = monitor.HealthWarning, []monitor.FaultView{{Code: code, Text: "a fault"}}
+	s.v.Alarm.Open, s.v.Alarm.OnlyMonitors = true, true
+	s.expect(time.Minute, "fault_raised "+code)
 	s.v.Primary, s.v.Health = nil, monitor.HealthCritical
 	s.state(1, "Down")
 	s.expect(8*time.Second, "server_down s1")

@@ -1,8 +1,10 @@
 package report
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -37,6 +39,12 @@ const OutageKey = "outage"
 // LastMonitorKey is the key of the concern that the spare monitors are lost. It is reported once, whatever else happens meanwhile.
 const LastMonitorKey = CodeLastMonitor + ":"
 
+// codeOf returns the part of a key before its first colon, which is the code if the concern is a fault of the monitors.
+func codeOf(key string) string {
+	code, _, _ := strings.Cut(key, ":")
+	return code
+}
+
 // Concern is something that needs an operator if it outlasts its grace.
 type Concern struct {
 	// Key identifies the concern while its text and its grace change. Keys are stored.
@@ -52,7 +60,7 @@ type Concern struct {
 type Incident struct {
 	// Told are the sorted keys of the reported concerns that have not ended.
 	Told []string `json:"told,omitempty"`
-	// The rest describes the last alarm.
+	// The rest describes the last alarm of the highest rank.
 	At       time.Time `json:"at,omitzero"`
 	Outage   bool      `json:"outage,omitempty"`
 	Code     string    `json:"code,omitempty"`
@@ -63,9 +71,20 @@ type Incident struct {
 // Open reports whether an all-clear is owed.
 func (in Incident) Open() bool { return !in.At.IsZero() }
 
-// toldOnce returns the reported concerns that are not reported again after an outage.
-func (in Incident) toldOnce() []string {
-	return slices.DeleteFunc(slices.Clone(in.Told), func(key string) bool { return key != LastMonitorKey })
+// toldOfMonitors returns the reported faults of the monitors, which are not reported again after an outage.
+func (in Incident) toldOfMonitors() []string {
+	return slices.DeleteFunc(slices.Clone(in.Told), func(key string) bool { return !Is(codeOf(key), OfMonitors) })
+}
+
+// CauseEnded reports whether an all-clear is owed, and nothing that was reported remains but other faults of the monitors.
+func (in Incident) CauseEnded() bool {
+	holdsBack := func(key string) bool { return !Is(codeOf(key), OfMonitors) || codeOf(key) == in.Code }
+	return in.Open() && !slices.ContainsFunc(in.Told, holdsBack)
+}
+
+// rank decides which of two alarms the all-clear answers. A cause that tends to last longer must not hold back that of the other.
+func (in Incident) rank() int {
+	return slices.Index([]bool{!in.Open(), in.Code == CodeLastMonitor, Is(in.Code, OfMonitors), true}, true)
 }
 
 // Equal reports whether both have the same last alarm and the same concerns.
@@ -187,23 +206,31 @@ func (a *Alarm) Reminder(now time.Time) int {
 	return slices.IndexFunc(a.present, func(key string) bool { return a.hasTold(key) && key != LastMonitorKey })
 }
 
-// Raise notes an alarm that names all present concerns. The alarm for the last monitor leaves the others their graces, and an open
-// incident its cause.
+// Raise notes an alarm that names all present concerns.
 func (a *Alarm) Raise(now time.Time, cause Problem) {
-	if cause.Code == CodeLastMonitor {
-		if !a.Incident.Open() {
-			a.Incident = Incident{At: now, Code: cause.Code, Happened: cause.Text}
-		}
-		a.Incident.Told = union(a.Incident.Told, []string{LastMonitorKey})
+	if Is(cause.Code, OfMonitors) {
+		a.raiseForMonitors(now, cause)
 		return
 	}
 	outage := slices.Contains(a.present, OutageKey)
 	told := union(a.Incident.Told, a.present)
 	if outage { // otherwise nothing would follow this alarm if an earlier problem outlasts the outage
-		told = union(a.present, a.Incident.toldOnce())
+		told = union(a.present, a.Incident.toldOfMonitors())
 		maps.DeleteFunc(a.timers, func(key string, _ *timer) bool { return !slices.Contains(told, key) })
 	}
 	a.Incident = Incident{Told: told, At: now, Outage: outage, Code: cause.Code, Server: cause.Server, Happened: cause.Text}
+}
+
+// raiseForMonitors covers the same fault of all daemons, and leaves the other concerns their graces.
+func (a *Alarm) raiseForMonitors(now time.Time, cause Problem) {
+	same := slices.DeleteFunc(slices.Clone(a.present), func(key string) bool { return codeOf(key) != cause.Code })
+	told := union(a.Incident.Told, same)
+	if in := (Incident{At: now, Code: cause.Code, Happened: cause.Text}); in.rank() >= a.Incident.rank() {
+		a.Incident = in
+	} else if a.Reminder(now) >= 0 { // this alarm serves as the reminder
+		a.Incident.At = now
+	}
+	a.Incident.Told = told
 }
 
 // Over reports whether an all-clear is owed, and all that was reported has ended.
@@ -220,13 +247,13 @@ func (a *Alarm) Adopt(in Incident) {
 // TakeOver moves the incident of another Alarm into this one.
 func (a *Alarm) TakeOver(other *Alarm) {
 	in := a.Incident
-	if other.Incident.At.After(in.At) {
+	if cmp.Or(cmp.Compare(other.Incident.rank(), in.rank()), other.Incident.At.Compare(in.At)) > 0 {
 		in = other.Incident
 	}
 	if !in.Outage {
 		in.Told = union(a.Incident.Told, other.Incident.Told)
 	}
-	in.Told = union(in.Told, a.Incident.toldOnce())
+	in.Told = union(in.Told, slices.Concat(a.Incident.toldOfMonitors(), other.Incident.toldOfMonitors()))
 	a.Adopt(in)
 	other.Incident = Incident{}
 }
@@ -245,6 +272,6 @@ type Message struct {
 	Summary string
 	// Open is true while the monitor owes an all-clear, which may be for the alarm of another monitor.
 	Open bool
-	// OnlyLastMonitor is true if that all-clear is for nothing but CodeLastMonitor, and may therefore be months away.
-	OnlyLastMonitor bool
+	// OnlyMonitors is true if that all-clear is for nothing but faults of the monitors, and may therefore be months away.
+	OnlyMonitors bool
 }

@@ -83,6 +83,8 @@ const (
 	MayPass
 	// Notice is a fault that is no trouble of the servers, or none yet. Until it is also a blocker, it comes last and holds up no script.
 	Notice
+	// OfMonitors is a fault of the monitors, and not of the servers. It hides no other diagnosis, and delays no other alarm or all-clear.
+	OfMonitors
 
 	// FollowsLostReplica is a blocker that any unusable replica explains.
 	FollowsLostReplica

@@ -72,17 +72,17 @@ var Faults = []Group{
 	{"Monitors", []Entry{
 		{Code: "too_few_servers", Verdict: MayBlock, Traits: FollowsOutage,
 			Doc: "Too few servers answer for a [majority](../runbooks/majority-lost.md)"},
-		{Code: CodeLastMonitor, Verdict: Harmless, Traits: Notice | FollowsOutage,
+		{Code: CodeLastMonitor, Verdict: Harmless, Traits: Notice | OfMonitors | FollowsOutage,
 			Means: "If the last monitor or its host fails, nothing replaces a failed primary or sends an alarm.",
 			Doc: "The cluster has had several monitors that can fail over, and has had [at most " +
 				"one](../setup/layouts.md#if-only-one-daemon-is-left) for ten minutes. Start another daemon, or run `lockstepctl ack`"},
 		{Code: "too_many_monitors", Verdict: Harmless,
 			Doc: "The cluster has more monitors than [one of them can see](../start/how-it-works.md#several-monitors)"},
-		{Code: CodeHookFailed, Verdict: Harmless, Traits: Notice,
+		{Code: CodeHookFailed, Verdict: Harmless, Traits: Notice | OfMonitors,
 			Means: "What the hook does, such as moving an address or sending a mail, may not have been done.",
 			Doc: "The last delivery to a [hook](hooks.md) of a daemon has failed. The hook's next success, or a reload of that " +
 				"daemon, ends the fault"},
-		{Code: CodeReloadFailed, Verdict: Harmless, Traits: Notice,
+		{Code: CodeReloadFailed, Verdict: Harmless, Traits: Notice | OfMonitors,
 			Means: "That daemon keeps its previous configuration and passwords, and may not work after its next start.",
 			Doc: "A daemon has refused its last [reload](../operate/upgrading.md#change-the-configuration). Correct the " +
 				"cause, and reload again"},

@@ -13,6 +13,3 @@ const (
 	ReloadRemedy = "on that daemon's host, look for reload_failed in the log (journalctl -u lockstepd), and correct the cause. " +
 		"Then run systemctl reload lockstepd there again"
 )
-
-// IsDaemonFault reports whether a code is one of those.
-func IsDaemonFault(code string) bool { return code == CodeHookFailed || code == CodeReloadFailed }

@@ -102,3 +102,59 @@ func TestWhoReportsTheFaultOfADaemon(t *testing.T) {
 		})
 	}
 }
+
+func TestFaultOfADaemonBesideOtherProblems(t *testing.T) {
+	t.Parallel()
+	withThreeDaemons(t, "replica and outage", func(t *testing.T, c *cluster, box *mailbox) {
+		repair := breakDaemon(c.monitors[2], report.CodeHookFailed, false)
+		box.expect(90*time.Second, "alarm")
+		c.stopForGood("s3")
+		box.expect(90*time.Second, "alarm s3")
+		c.byName("s3").boot()
+		require.Contains(t, box.expect(90*time.Second, "all_clear s3"), "One warning remains: the daemon m3")
+		c.mustAccept(t, monitor.Command{Action: monitor.ActPause})
+		c.stopForGood("s1")
+		box.expect(time.Minute, "alarm s1")
+		c.byName("s1").boot()
+		box.expect(10 * time.Second)
+		c.mustAccept(t, monitor.Command{Action: monitor.ActResume})
+		box.expect(3*time.Minute, "all_clear s1")
+		repair()
+		require.Contains(t, box.expect(time.Minute, "all_clear"), "m3 has a hook")
+	})
+	withThreeDaemons(t, "grace of a replica", func(t *testing.T, c *cluster, box *mailbox) {
+		breakDaemon(c.monitors[2], report.CodeReloadFailed, false)
+		box.expect(40 * time.Second)
+		c.stopForGood("s3")
+		box.expect(40*time.Second, "alarm")
+		box.expect(40*time.Second, "alarm s3")
+	})
+	withThreeDaemons(t, "another kind", func(t *testing.T, c *cluster, box *mailbox) {
+		breakDaemon(c.monitors[2], report.CodeHookFailed, false)
+		box.expect(90*time.Second, "alarm")
+		repair := breakDaemon(c.monitors[1], report.CodeReloadFailed, false)
+		box.expect(90*time.Second, "alarm")
+		repair()
+		require.Contains(t, box.expect(2*time.Minute, "all_clear"), "One warning remains: the daemon m3")
+	})
+}
+
+func TestEachFailingDaemonIsNews(t *testing.T) {
+	t.Parallel()
+	withThreeDaemons(t, "one after another", func(t *testing.T, c *cluster, box *mailbox) {
+		for _, i := range []int{2, 0, 0, 1} { // the primary monitor also counts its own hooks
+			breakDaemon(c.monitors[i], report.CodeHookFailed, false)
+			box.expect(55 * time.Second)
+			require.Contains(t, box.expect(30*time.Second, "alarm"), c.monitors[i].name)
+		}
+		c.restartLeader()
+		box.expect(3 * time.Minute)
+	})
+	withThreeDaemons(t, "at about the same time", func(t *testing.T, c *cluster, box *mailbox) {
+		for _, m := range c.monitors {
+			breakDaemon(m, report.CodeReloadFailed, false)
+			box.expect(15 * time.Second)
+		}
+		box.expect(3*time.Minute, "alarm")
+	})
+}

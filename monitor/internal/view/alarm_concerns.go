@@ -61,7 +61,7 @@ func ForAlarm(v *View) AlarmView {
 
 func (v AlarmView) diagnoser() diagnoser { return diagnoser(v) }
 
-// otherConcerns is ListConcerns for a view without the fault last_monitor.
+// otherConcerns is ListConcerns for a view without the faults of the monitors.
 func (v AlarmView) otherConcerns() (out []Concern) {
 	if v.lacksWriter() {
 		return v.outageConcerns()
@@ -243,7 +243,10 @@ func (v AlarmView) takeoverTime() time.Duration {
 func (v AlarmView) OwnConcerns(all []Concern, overdue, afterOutage bool) (own []Concern) {
 	leaderless := v.Holder == HolderNone || v.Holder == HolderUnknown
 	for _, c := range all {
-		if c.Key == report.LastMonitorKey { // only the primary monitor knows whether that alarm has been sent
+		if report.Is(c.cause.Code, report.OfMonitors) {
+			if v.reportsAsSecondary(c, leaderless) {
+				own = append(own, c)
+			}
 			continue
 		}
 		if isOutageKey(c.Key) && leaderless && overdue {
@@ -283,10 +286,6 @@ func (v AlarmView) escapesPrimaryMonitor(c Concern) bool {
 	switch {
 	case isOutageKey(c.Key):
 		return !v.outageReported()
-	case v.leftToDeputy(c):
-		return v.daemons.IsDeputy
-	case v.isOtherDaemonsFault(d.Code):
-		return false
 	case r == nil, r.Shortened, c.Key == keyNotReady, c.Key == keyBlocked, !v.hasFault(d.Server, d.Code):
 		return false
 	}
@@ -334,5 +333,5 @@ func (v AlarmView) NextMessage(alarm *report.Alarm, concerns []Concern) (m repor
 		text, summary := v.allClearText(in, ""), v.allClearSummary(in)
 		return report.Message{AllClear: true, Code: in.Code, Server: in.Server, Text: text, Summary: summary}, true
 	}
-	return v.allClearBesideSpares(alarm)
+	return v.allClearBesideMonitors(alarm, concerns)
 }

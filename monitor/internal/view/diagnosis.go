@@ -50,7 +50,7 @@ func (v diagnoser) diagnose() []Diagnosis {
 		return v.withPause(append([]Diagnosis{first}, v.diagnoseFaults(explained)...))
 	}
 	out := v.obstaclesFirst(append(v.diagnoseServers(), v.diagnoseFaults(nil)...))
-	if !slices.ContainsFunc(out, func(d Diagnosis) bool { return d.Code != report.CodeLastMonitor }) {
+	if !slices.ContainsFunc(out, func(d Diagnosis) bool { return !report.Is(d.Code, report.OfMonitors) }) {
 		out = append(v.diagnoseSymptoms(), out...)
 	}
 	v.warnOfLastAcknowledger(out)
@@ -138,21 +138,25 @@ func (v diagnoser) diagnoseFaults(explained []FaultView) (out []Diagnosis) {
 		if v.followsFromFault(f) || v.followsFromDenial(f) || slices.Contains(explained, f) {
 			continue
 		}
-		blockers := v.blockersWhere(func(b readiness.Blocker) bool { return f.restatedBy(b) || v.leadsTo(v.server(f.Server), b) })
-		d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text), Means: report.Lookup(f.Code).Means,
-			outlook: v.failoverOutlook(blockers...)}
-		v.remedy(&d, f)
-		if s := v.server(f.Server); s != nil && f.Code == codeErrant {
-			d.Happened = sentences(d.Happened, v.describeReaders(s))
-		}
-		if v.facts.LacksRebuildMethod && report.Is(f.Code, report.NeedsRebuild) {
-			d.Means = sentences(d.Means, "A rebuild asks for an administrator's login, or takes it as -u USER -p.")
-		}
-		if !slices.ContainsFunc(out, d.readsLike) {
+		if d := v.diagnoseFault(f); !slices.ContainsFunc(out, d.readsLike) {
 			out = append(out, d)
 		}
 	}
 	return out
+}
+
+func (v diagnoser) diagnoseFault(f FaultView) Diagnosis {
+	blockers := v.blockersWhere(func(b readiness.Blocker) bool { return f.restatedBy(b) || v.leadsTo(v.server(f.Server), b) })
+	d := Diagnosis{Code: f.Code, Server: f.Server, Happened: v.sentence(f.Text), Means: report.Lookup(f.Code).Means,
+		outlook: v.failoverOutlook(blockers...)}
+	v.remedy(&d, f)
+	if s := v.server(f.Server); s != nil && f.Code == codeErrant {
+		d.Happened = sentences(d.Happened, v.describeReaders(s))
+	}
+	if v.facts.LacksRebuildMethod && report.Is(f.Code, report.NeedsRebuild) {
+		d.Means = sentences(d.Means, "A rebuild asks for an administrator's login, or takes it as -u USER -p.")
+	}
+	return d
 }
 
 // readsLike reports whether showing both diagnoses would print the same twice, as for a fault of the cluster that each server shows.

@@ -42,13 +42,14 @@ func (b *Builder) addDaemonFaults(v *view.View) {
 	})
 	facts := view.DaemonsOf(v)
 	for _, kind := range daemonFaults {
+		for _, f := range b.drains.traffic.Faults {
+			if f.Code == kind.code {
+				facts.Own = append(facts.Own, f)
+			}
+		}
 		var names []string
 		for _, d := range daemons {
-			switch {
-			case !d.Faults.Has(kind.bit):
-			case d.Instance == self.Instance:
-				facts.Own = append(facts.Own, kind.code)
-			default:
+			if d.Faults.Has(kind.bit) && d.Instance != self.Instance {
 				names = append(names, d.Name)
 			}
 		}
@@ -59,7 +60,11 @@ func (b *Builder) addDaemonFaults(v *view.View) {
 		if len(names) > 1 {
 			text = "the daemons " + human.List(names, "and") + kind.several
 		}
-		v.Faults = append(v.Faults, view.FaultView{Code: kind.code, Text: text, Remedy: kind.remedy})
+		f := view.FaultView{Code: kind.code, Text: text, Remedy: kind.remedy}
+		if facts.Peers == nil {
+			facts.Peers = map[view.FaultView][]string{}
+		}
+		v.Faults, facts.Peers[f] = append(v.Faults, f), names
 	}
 	if b.Config.Passive { // the others do not see this monitor, so it cannot be their choice
 		daemons = slices.DeleteFunc(daemons, func(d presence.Announcement) bool { return d.Instance == self.Instance })
