@@ -184,8 +184,7 @@ func (w *worker) change(h Hook) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.hook = h
-	clear(w.failures)
-	w.repeatSoon()
+	w.forgetFailures()
 	w.wake()
 }
 

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,6 +17,8 @@ type repetition struct {
 	due   time.Time
 	// dormant is true if the last turn was skipped, as on a daemon that has stopped being the primary monitor.
 	dormant bool
+	// reloaded is true from a reload until an attempt has failed again.
+	reloaded bool
 }
 
 // RepeatWhile makes the hooks that move an address repeat a failed primary_found or primary_changed once a minute, while the
@@ -43,15 +46,17 @@ func (w *worker) supersede(e Event) {
 	}
 }
 
-// repeatSoon follows a change of the hook, which may have repaired it. The caller holds w.mu.
-func (w *worker) repeatSoon() {
+// forgetFailures follows a reload, which may have repaired the hook. An address that has not moved is repeated at once, and its
+// failure stays until then. The caller holds w.mu.
+func (w *worker) forgetFailures() {
 	for cluster, r := range w.repetitions {
 		if w.hook.repeats(r.event) {
-			w.repetitions[cluster] = repetition{event: r.event, due: time.Now()}
+			w.repetitions[cluster] = repetition{event: r.event, due: time.Now(), reloaded: true}
 		} else {
 			delete(w.repetitions, cluster)
 		}
 	}
+	maps.DeleteFunc(w.failures, func(cluster string, _ HookFailure) bool { return !w.repetitions[cluster].reloaded })
 }
 
 // takeRepetition returns an event that is due, or else for how long the worker may sleep.
@@ -95,6 +100,9 @@ func (w *worker) repeat() time.Duration {
 	if r, waits := w.repetitions[e.Cluster]; waits {
 		r.dormant = true
 		w.repetitions[e.Cluster] = r
+		if r.reloaded {
+			delete(w.failures, e.Cluster)
+		}
 	}
 	return 0
 }

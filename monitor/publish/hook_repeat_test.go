@@ -111,6 +111,18 @@ func TestAddressIsRepeatedUntilItMoves(t *testing.T) {
 	})
 }
 
+// Otherwise an all-clear could go out while the address is still wrong.
+func TestReloadEndsNoFailureThatIsAboutToBeRepeated(t *testing.T) {
+	m := newMover(t, unchanged)
+	m.offer(1, PrimaryChanged)
+	require.Eventually(t, func() bool { return len(m.hooks.Failures("shop")) > 0 }, time.Minute, time.Millisecond)
+	m.touch("hangs")
+	m.hooks.Set([]Hook{m.hook})
+	require.Len(t, m.hooks.Failures("shop"), 1)
+	m.offer(2, PrimaryLost)
+	require.NoError(t, m.hooks.Close(t.Context()))
+}
+
 func TestAddressIsRepeatedOnlyWhileItIsRight(t *testing.T) {
 	for name, change := range map[string]func(*mover){
 		"no primary":      func(m *mover) { m.advertise(nil, true) },
@@ -175,6 +187,16 @@ func TestWhatEndsAFailure(t *testing.T) {
 			require.Empty(t, m.hooks.Failures("shop"))
 		})
 	}
+	withMover(t, "a reload of a daemon that may no longer repeat", unchanged, func(t *testing.T, m *mover) {
+		m.offer(1, PrimaryChanged)
+		m.runsAfter(time.Second)
+		m.advertise(event(0).Primary, false)
+		m.runsAfter(time.Hour)
+		require.Len(t, m.hooks.Failures("shop"), 1, "the hook is still broken")
+		m.hooks.Set([]Hook{m.hook})
+		m.runsAfter(0)
+		require.Empty(t, m.hooks.Failures("shop"))
+	})
 	withMover(t, "the report of a failure raises none", unchanged, func(t *testing.T, m *mover) {
 		e := event(1)
 		e.Name, e.Code = events.Alarm, "hook_failed"
