@@ -61,6 +61,7 @@ func (b *explainer) addFindings(v *View, s *snapshot.Snapshot, primary int) []sn
 	}
 	b.Checks.Report(s, &report)
 	v.Faults, v.Notes, view.FactsOf(v).Supply = v.Faults[:0], report.Notes, report.Supply
+	view.FactsOf(v).Deserted = b.Checks.Acks.Deserted()
 	for _, f := range report.Faults {
 		v.Faults = append(v.Faults, faultView(f))
 	}

@@ -318,6 +318,14 @@ func refusal() api.Problem {
 	}}
 }
 
+func TestOnlyTheRemedyOffersToReplaceAPrimaryThatAnswers(t *testing.T) {
+	s := newStub(t, http.StatusConflict, api.Problem{Error: "failover refused", Code: "refused", Refusals: []operation.Refusal{
+		{Code: "primary_up", Text: "s1 is busy", Remedy: "wait", Force: true},
+	}})
+	want := "lockstepctl: failover is refused; nothing was done\ns1 is busy\n  -> wait\n"
+	require.Equal(t, result{exitRefused, "", want}, s.ctl(t, "call failover --yes"))
+}
+
 func TestRefused(t *testing.T) {
 	s := newStub(t, http.StatusConflict, refusal())
 	want := `lockstepctl: failover is refused; nothing was done

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/apiclient"
 	"github.com/lockstep-ha/lockstep/internal/app/buildinfo"
 	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
+	problems "github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
@@ -91,7 +92,7 @@ func report(stderr io.Writer, err error) {
 		if r.Remedy != "" {
 			_, _ = fmt.Fprintf(stderr, "  -> %s\n", clean(r.Remedy))
 		}
-		if r.Force {
+		if r.Force && r.Code != problems.CodePrimaryUp {
 			_, _ = fmt.Fprintln(stderr, "  can be overridden with --force")
 		}
 	}

@@ -92,6 +92,9 @@ func (l *life) countMails() {
 				continue
 			}
 			kind := m.Event
+			if strings.HasPrefix(m.Reason, "Transactions were undone.") { // this mail is needed beside an open alarm
+				kind = "undone"
+			}
 			if p.leaderless { // each daemon speaks for itself
 				kind += m.Monitor
 			}

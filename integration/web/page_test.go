@@ -245,9 +245,11 @@ func TestPageCommands(t *testing.T) {
 	w.Press("[data-action=switchover]")
 	w.Says("plan", "STOP SLAVE")
 	w.Says("confirm", "Switch over to db2")
-	expect("", &operation.RefusedError{Refusals: []operation.Refusal{{Text: "db5 lags", Remedy: "wait"}}})
+	expect("", &operation.RefusedError{Refusals: []operation.Refusal{
+		{Text: "db5 lags", Remedy: "wait"}, {Code: "primary_up", Text: "db1 is busy", Force: true},
+	}})
 	w.Is("(e => (e.value = 'db5', e.dispatchEvent(new Event('change'))))(document.getElementById('target'))")
-	w.Lists("#result p", "Refused: db5 lags", "Remedy: wait")
+	w.Lists("#result p", "Refused: db5 lags", "Remedy: wait", "Refused: db1 is busy")
 	w.Hidden("confirm", true)
 	w.Click("cancel")
 	w.Is("!document.getElementById('dialog').open")

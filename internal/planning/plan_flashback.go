@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -229,7 +230,7 @@ func (x *flashbackPlanner) afterSave(t, primary topology.Server, found Findings,
 	}
 	return append([]Step{
 		newStep("mark as incomplete", t.Name, noteLimit, "no monitor reads from "+t.Name+" or promotes it", markFlashback{mark}),
-		newStep("undo transactions", t.Name, undoLimit, "their rows are as they were before", undoTransactions{}),
+		newStep(evidence.UndoStep, t.Name, undoLimit, "their rows are as they were before", undoTransactions{}),
 	}, x.fromRemoval(t, after, mark, join)...)
 }
 

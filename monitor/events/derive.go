@@ -34,8 +34,10 @@ type Deriver struct {
 	// faults are those of the last view, and those that have been raised and not cleared.
 	faults []faultAlarm
 	ops    map[string]string // outcome by id
-	seq    int
-	run    string
+	// endedAsPrimary has the operations whose end this monitor saw as the primary monitor. Their event can wait beyond that role.
+	endedAsPrimary map[string]bool
+	seq            int
+	run            string
 }
 
 // Next returns what has happened since the view before. Views before the first tick
@@ -45,7 +47,7 @@ func (d *Deriver) Next(v view.View, ops []operation.Record) []Event {
 		return nil
 	}
 	if !d.begun {
-		d.begun, d.ops = true, map[string]string{}
+		d.begun, d.ops, d.endedAsPrimary, d.discards.files = true, map[string]string{}, map[string]bool{}, map[string]string{}
 		d.run = time.Now().UTC().Format("20060102T150405.000")
 		d.last = view.View{Servers: v.Servers} // as found: no news
 		if !v.Alarm.Open {
@@ -178,7 +180,7 @@ func (b *batch) operations(beginnings bool) {
 			b.add(name+suffix, func(e *Event) {
 				e.Operation, e.From, e.To, e.Server, e.Reason = r.ID, r.From, r.To, r.To, reason
 				if suffix != "_started" {
-					e.Outcome = r.Outcome
+					e.Outcome, e.PrimaryMonitor = r.Outcome, b.d.endedAsPrimary[r.ID]
 				}
 				if suffix == "_done" {
 					e.Summary = doneSummary(r)
@@ -191,16 +193,17 @@ func (b *batch) operations(beginnings bool) {
 			b.d.ops[r.ID] = operation.Running
 			tell("_started", r.Reason)
 		case !beginnings && before == operation.Running && r.Outcome != operation.Running:
+			b.d.endedAsPrimary[r.ID] = b.d.endedAsPrimary[r.ID] || b.v.Monitor.Primary
 			retried, mayRetry := b.retriedByStopHook(r)
 			if mayRetry || b.awaitsVerdict(r) {
 				continue
 			}
 			b.d.ops[r.ID] = r.Outcome
+			b.noteDiscard(r)
 			switch {
 			case retried: // the last attempt tells the outcome
 			case r.Outcome == operation.Done:
 				tell("_done", b.story(r))
-				b.noteDiscard(r)
 			case r.Kind == operation.Rejoin && r.Outcome == operation.Cancelled: // it has given way to healing, whose events follow
 			default:
 				tell("_failed", b.story(r))
@@ -210,6 +213,7 @@ func (b *batch) operations(beginnings bool) {
 	for id := range b.d.ops {
 		if !slices.ContainsFunc(b.ops, func(r operation.Record) bool { return r.ID == id }) {
 			delete(b.d.ops, id) // the history is bounded
+			delete(b.d.endedAsPrimary, id)
 		}
 	}
 }

@@ -32,10 +32,12 @@ func TestDiscardedTransactionsGetOneMail(t *testing.T) {
 	})
 	t.Run("an all-clear is owed", func(t *testing.T) {
 		s := begin(t, file, 2)
-		s.v.Health, s.v.Alarm.Open = monitor.HealthOK, true
+		s.v.Alarm.Open = true
+		require.Contains(t, s.expect(time.Second, Alarm)[0].Reason, file)
+		s.v.Health = monitor.HealthOK
 		s.expect(30 * time.Second)
 		s.v.Alarm.Number, s.v.Alarm.Open, s.v.Alarm.AllClear = 1, false, true
-		require.Contains(t, s.expect(time.Hour, AllClear)[0].Reason, file)
+		require.NotContains(t, s.expect(time.Hour, AllClear)[0].Reason, file)
 	})
 	t.Run("a warning lasts", func(t *testing.T) {
 		s := begin(t, file, 2)
@@ -54,7 +56,21 @@ func TestDiscardedTransactionsGetOneMail(t *testing.T) {
 	t.Run("the monitor stops", func(t *testing.T) {
 		s := begin(t, file, 2)
 		s.v.Tick = 0
-		require.Contains(t, s.d.Next(s.v, s.ops)[0].Reason, file)
+		require.Regexp(t, "(?s)no all-clear follows.*"+file, s.d.Next(s.v, s.ops)[0].Reason)
+	})
+	t.Run("the flashback fails", func(t *testing.T) {
+		s := begin(t, "", 0)
+		s.v.Health = monitor.HealthOK
+		fail := func(id string, count int, undo string) {
+			s.ops = append(s.ops, operation.Record{ID: id, Kind: operation.Flashback, To: "s3", Outcome: operation.Failed,
+				SalvageFile: file, Salvaged: count, Steps: []operation.StepRecord{{Name: "undo transactions", Outcome: undo}}})
+		}
+		fail("before the undo", 2, operation.Failed)
+		s.expect(time.Minute)
+		fail("after the undo", 2, operation.Done)
+		require.Contains(t, s.expect(time.Minute, AllClear)[0].Reason, file)
+		fail("again", 0, "")
+		s.expect(time.Minute)
 	})
 	t.Run("another monitor has written the file", func(t *testing.T) {
 		s := begin(t, file, 0)

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +51,22 @@ func TestFailoverMailIgnoresAnEarlierVerdict(t *testing.T) {
 	s = begin()
 	s.v.Tick = 0 // the monitor stops
 	require.Contains(t, s.d.Next(s.v, s.ops)[0].Reason, "not known whether the cluster can fail over again")
+}
+
+func TestFailoverEndsAsPrimaryMonitorDespiteTheWait(t *testing.T) {
+	for name, stops := range map[string]bool{"the monitor stops": true, "it loses the majority": false} {
+		s := newScene(t)
+		s.v.Monitor.Primary = true
+		s.ops = []operation.Record{{ID: "1", Kind: operation.Failover, From: "s2", To: "s1", Outcome: operation.Done,
+			EndedAt: new(s.v.TakenAt.Add(time.Millisecond))}}
+		s.expect(time.Second)
+		if s.v.Monitor.Primary = false; stops {
+			s.v.Tick = 0
+		}
+		all := s.d.Next(s.v, s.ops)
+		i := slices.IndexFunc(all, func(e Event) bool { return e.Name == "failover_done" })
+		require.True(t, i >= 0 && all[i].PrimaryMonitor, name)
+	}
 }
 
 func TestMailKeepsTheCauseAndTheWarnings(t *testing.T) {

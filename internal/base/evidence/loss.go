@@ -11,6 +11,9 @@ import (
 // commit can have been lost. The name is stored in the history.
 const LossStep = "check for data loss"
 
+// UndoStep names the step of a flashback after which the transactions are only in the saved file.
+const UndoStep = "undo transactions"
+
 // The words with which a finding on data loss begins.
 const (
 	LossNone     = "none"

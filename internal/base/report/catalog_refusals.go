@@ -1,5 +1,9 @@
 package report
 
+// CodePrimaryUp is the refusal to replace a primary that answers. Clients add no hint that it can be forced: its remedy offers
+// --force where replacePrimary applies, and otherwise waiting or the remedy itself is the better way.
+const CodePrimaryUp = "primary_up"
+
 // Refusals are the rows of the catalog for the reasons why an operation does not start.
 var Refusals = []Group{
 	{"Any operation", []Entry{
@@ -18,7 +22,7 @@ var Refusals = []Group{
 			Doc: "The named server does not answer"},
 		{Code: "primary_down", Verdict: MayBlock, Traits: Retryable | Unanswered,
 			Doc: "The primary does not answer. Use `failover`"},
-		{Code: "primary_up", Verdict: MayBlock,
+		{Code: CodePrimaryUp, Verdict: MayBlock,
 			Doc: "The primary answers. Use `switchover`, or `--force` if it [does not " +
 				"serve](../operate/failover.md#a-primary-that-answers-but-does-not-serve)"},
 		{Code: "rolling_in_progress", Verdict: MayBlock,

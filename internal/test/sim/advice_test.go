@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -39,6 +40,7 @@ func TestForcedFailoverIsOfferedOnlyIfItIsAccepted(t *testing.T) {
 	require.NotContains(t, c.remedies(), "--force", "it may be a burst")
 	c.pass(20 * time.Second)
 	require.Contains(t, c.remedies(), "lockstepctl failover --force")
+	c.mustRefuse(t, monitor.Command{Action: monitor.ActFailover}, "primary_up", "lockstepctl failover --force")
 	c.net.cut("s1", "s2", c.w.now+time.Minute)
 	require.True(t, c.commitOn(c.servers[0]).acked)
 	c.servers[2].crash("crash")

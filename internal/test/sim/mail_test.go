@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +25,18 @@ func (b *mailbox) awaitMail(name string) string {
 	}
 	b.t.Fatal("no " + name)
 	return ""
+}
+
+// textsOf lets time pass, and returns the texts of all events with a name.
+func (b *mailbox) textsOf(d time.Duration, name string) (texts string) {
+	for end := b.c.w.now + d; b.c.w.now < end; b.c.pass(time.Second) {
+		for _, e := range b.nextEvents() {
+			if e.Name == name {
+				texts += e.Reason + "\n"
+			}
+		}
+	}
+	return texts
 }
 
 func TestFailoverMailAnswersTheFirstQuestions(t *testing.T) {
@@ -63,6 +77,21 @@ func TestUndoneTransactionsAreMailed(t *testing.T) {
 		require.Regexp(t, `A flashback has undone the transactions \(\d+\) that only s1 had(?s).*on the host .*/salvage/`,
 			box.expect(10*time.Minute, "all_clear"))
 	})
+	withMailbox(t, "at once if an alarm is open", func(t *testing.T, c *cluster, box *mailbox) {
+		cutOffAmidWrites(c)
+		box.textsOf(3*time.Minute, events.Alarm)
+		require.True(t, c.leader().View().Alarm.Open)
+		c.net.heal()
+		require.Contains(t, box.expect(20*time.Second, "alarm"), "/salvage/")
+		c.killForGood(c.leader())
+		require.Contains(t, box.textsOf(5*time.Minute, events.AllClear), "The cluster is healthy")
+	})
+	t.Run("the flashback fails after the undo", func(t *testing.T) {
+		t.Parallel()
+		c, _, _ := returningPrimary(t, func(old *server) { old.data.unloggedSum++ })
+		mails := newMailbox(t, c).textsOf(4*time.Minute, events.Alarm)
+		require.Equal(t, 1, strings.Count(mails, "A flashback has undone the transactions (2) that only s1 had"), mails)
+	})
 }
 
 // Without a majority each monitor raises the alarm, because none knows whether another has a working hook.
@@ -96,4 +125,40 @@ func TestAlarmAfterTheLossOfAllReplicas(t *testing.T) {
 		c.crash(c.byName("s1"), false, 3*time.Second)
 		require.NotContains(t, box.expect(2*time.Minute, "alarm", "alarm", "alarm"), "has all data")
 	})
+}
+
+func TestErrantReplicaMayHaveMoreData(t *testing.T) {
+	t.Parallel()
+	withMailbox(t, "stopped", func(t *testing.T, c *cluster, box *mailbox) {
+		c.writeOnReplica(c.byName("s3"))
+		require.Contains(t, box.textsOf(20*time.Second, events.FaultRaised)+fmt.Sprint(c.leader().View().Faults), "errant")
+		c.stopForGood("s2")
+		c.stopForGood("s3")
+		text := box.textsOf(time.Minute, events.Alarm)
+		require.Contains(t, text, "The primary s1 runs")
+		require.NotContains(t, text, "has all data")
+	})
+}
+
+func TestMonitorThatIsCutOffFromTheReplicasDeniesNoWrites(t *testing.T) {
+	t.Parallel()
+	for _, rejects := range []bool{false, true} {
+		t.Run(fmt.Sprint("rejects=", rejects), func(t *testing.T) {
+			t.Parallel()
+			c := scripted(t, func(o *Options) { o.Monitors = 1 })
+			box, m := newMailbox(t, c), c.leader()
+			for _, cn := range m.conns[1:] {
+				if !rejects {
+					c.cutOff(m, time.Hour, cn.s.name)
+					continue
+				}
+				cn.s.end(cn.ses, "its connection was reset")
+				c.net.reject[[2]string{m.name, cn.s.name}] = c.w.now + time.Hour
+			}
+			text := box.textsOf(time.Minute, events.Alarm)
+			require.True(t, c.confirmsOn(c.servers[0]))
+			require.Contains(t, text, "cannot write to it through Lockstep")
+			require.NotContains(t, text, "no replica left")
+		})
+	}
 }

@@ -66,7 +66,9 @@ func TestForceReplacesAPrimaryThatDoesNotServe(t *testing.T) {
 				t.Run(fmt.Sprint(flavor, "/", obstacle, "/", more), func(t *testing.T) {
 					c := obstructed(t, flavor, obstacle, more)
 					require.NotContains(t, fmt.Sprint(c.leader().View().Diagnoses), "--force", "waiting may still help")
-					require.True(t, c.mustRefuse(t, monitor.Command{Action: monitor.ActFailover}, "primary_up", "answers, although").Force)
+					refusal := c.mustRefuse(t, monitor.Command{Action: monitor.ActFailover}, "primary_up", "answers, although")
+					require.True(t, refusal.Force)
+					require.NotContains(t, refusal.Remedy, "--force")
 
 					writes := c.writeDirectly(c.servers[0], 12*time.Second)
 					reply := c.mustAccept(t, forcedFailover)

@@ -136,6 +136,14 @@ func (a *Acks) UnknownClients() int { return a.tracker.UnknownClients() }
 // would hang there and use up a connection.
 func (a *Acks) blocked(server string) bool { return a.server == server && a.clients == "0" }
 
+// Deserted names the primary if it has reported that no semi-sync replica is connected; otherwise it is "".
+func (a *Acks) Deserted() string {
+	if a.clients == "0" || a.recount.none {
+		return a.server
+	}
+	return ""
+}
+
 func (a *Acks) hasClients() bool { return a.clients != "" && a.clients != "0" }
 
 // Stuck reports whether no waiting commit of a server was acknowledged between its last two answers.

@@ -3,13 +3,11 @@ package failover
 import (
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
-
-// CodePrimaryUp is the refusal to replace a primary that answers.
-const CodePrimaryUp = "primary_up"
 
 // CheckManual returns a *operation.RefusedError if an operator may not start a failover yet. obstacle is the fault that keeps
 // the primary from serving clients; the zero value for none.
@@ -19,16 +17,16 @@ func (c *Controller) CheckManual(s *snapshot.Snapshot, now time.Duration, force 
 	case p == nil:
 		return nil
 	case p.Up() && obstacle.Code == "":
-		r = operation.Refusal{Code: CodePrimaryUp, Text: "the primary " + p.Name + " answers",
+		r = operation.Refusal{Code: report.CodePrimaryUp, Text: "the primary " + p.Name + " answers",
 			Remedy: "use switchover; if the server hangs and status shows no fault, end it with kill -9"}
 	case p.Evidence == topology.Unparsed: // it may have clients, and no step could verify that its writes have stopped
-		r = operation.Refusal{Code: CodePrimaryUp, Text: "the primary " + p.Name + " is running, with an " + p.Why(),
+		r = operation.Refusal{Code: report.CodePrimaryUp, Text: "the primary " + p.Name + " is running, with an " + p.Why(),
 			Remedy: "to replace it, stop the server"}
 	case force:
 		return nil
 	case p.Up():
-		r = operation.Refusal{Code: CodePrimaryUp, Text: "the primary " + p.Name + " answers, although " + obstacle.Text, Force: true,
-			Remedy: obstacle.Remedy}
+		r = operation.Refusal{Code: report.CodePrimaryUp, Text: "the primary " + p.Name + " answers, although " + obstacle.Text,
+			Force: true, Remedy: obstacle.Remedy}
 	case c.verdict.Due(now):
 		return nil
 	default:

@@ -26,6 +26,8 @@ type Facts struct {
 	Asking bool
 	Outage OutageFacts
 	Supply acks.Supply
+	// Deserted names the primary if it reports that no semi-sync replica is connected.
+	Deserted string
 	// LacksRebuildMethod is set if a rebuild needs an administrator's login.
 	LacksRebuildMethod bool
 	// Refusal is the code of the blocker for which Operations.Next is empty.
@@ -57,6 +59,8 @@ type ServerFacts struct {
 	Filter string
 	// ChangedRows is true if errant transactions of the server are known to have changed rows, and Avoided if it is drained for that.
 	ChangedRows, Avoided bool
+	// BeyondSource is true if the server had transactions or unlogged rows when it last answered that its source lacks.
+	BeyondSource bool
 	// Marks is what a passive monitor has read for its routers, beyond the labels.
 	Marks marks.Verdict
 	// StartedAt, SeenAt and EverSeen are those of the probe.

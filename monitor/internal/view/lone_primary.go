@@ -14,8 +14,12 @@ type lonePrimary struct {
 	replicas []string
 	// refused is set if each replica refuses connections, as a server does that has stopped. Silence can be a broken network.
 	refused bool
-	// complete is set if the replicas followed the primary when they last answered, and the primary has not restarted since.
+	// complete is set if the replicas followed the primary when they last answered, had no transaction that the primary lacks, and
+	// the primary has not restarted since.
 	complete bool
+	// blocked is set if the primary itself reports that it confirms no write. Replicas that this monitor cannot reach may still
+	// acknowledge commits.
+	blocked bool
 	// unrivalled is set if a majority of all votes publishes the primary, so that no replica can have been promoted unseen.
 	unrivalled bool
 }
@@ -27,6 +31,7 @@ func (v *View) findLonePrimary() (lone lonePrimary, found bool) {
 		return lone, false
 	}
 	lone = lonePrimary{ServerView: p, refused: true, complete: !*p.ReadOnly}
+	lone.blocked = *p.ReadOnly || p.SemiSync != nil && p.SemiSync.Lossless && v.facts.Deserted == p.Name
 	lone.unrivalled = v.isPrimary(p) && v.Monitor.Majority.Mode == election.MajorityOfAll
 	for _, s := range v.Servers {
 		switch down := slices.Contains(s.State, topology.LabelDown); {
@@ -36,7 +41,8 @@ func (v *View) findLonePrimary() (lone lonePrimary, found bool) {
 		default:
 			lone.replicas = append(lone.replicas, s.Name)
 			lone.refused = lone.refused && s.Evidence == topology.Refused.String()
-			lone.complete = lone.complete && s.Source == p.Name && s.facts.EverSeen && p.facts.StartedAt < s.facts.SeenAt
+			lone.complete = lone.complete && s.Source == p.Name && !s.facts.BeyondSource &&
+				s.facts.EverSeen && p.facts.StartedAt < s.facts.SeenAt
 		}
 	}
 	return lone, len(lone.replicas) > 0
@@ -44,7 +50,7 @@ func (v *View) findLonePrimary() (lone lonePrimary, found bool) {
 
 // effect does not speak for clients that bypass Lockstep, unless the server keeps those from writing too.
 func (p lonePrimary) effect() string {
-	if *p.ReadOnly || p.SemiSync != nil && p.SemiSync.Lossless {
+	if p.blocked {
 		return "The primary " + p.Name + " runs, but applications cannot write to it."
 	}
 	return "The primary " + p.Name + " runs, but applications cannot write to it through Lockstep."
@@ -64,5 +70,5 @@ func (p lonePrimary) data() string {
 // lacksAllReplicas reports whether the cluster has lost its majority with its replicas, and those have evidently stopped.
 func (v AlarmView) lacksAllReplicas() bool {
 	lone, found := v.findLonePrimary()
-	return found && lone.refused && v.hasFault("", CodeTooFewServers)
+	return found && lone.refused && lone.blocked && v.hasFault("", CodeTooFewServers)
 }

@@ -24,6 +24,8 @@ func TestLonePrimaryHasAllDataOnlyIfThatIsCertain(t *testing.T) {
 		"the primary is read-only":     {func(v *View) { v.Servers[0].ReadOnly = new(true) }, silent},
 		"s2 was not seen to follow it": {func(v *View) { v.Servers[1].Source = "" }, silent},
 		"asynchronous replication":     {func(v *View) { v.Servers[0].SemiSync = nil }, "write to it through Lockstep"},
+		"s2 had errant transactions":   {func(v *View) { v.Servers[1].facts.BeyondSource = true }, silent},
+		"a replica is still connected": {func(v *View) { v.facts.Deserted = "" }, "write to it through Lockstep"},
 		"another monitor reaches s2":   {func(v *View) { v.Servers[1].facts.ReachedBy = "m2" }, "^$"},
 	} {
 		v := View{Primary: &Endpoint{Name: "s1"}, Servers: []ServerView{
@@ -31,7 +33,7 @@ func TestLonePrimaryHasAllDataOnlyIfThatIsCertain(t *testing.T) {
 			{Name: "s2", State: []string{topology.LabelDown}, Source: "s1", facts: ServerFacts{EverSeen: true, SeenAt: time.Hour}},
 			{Name: "s3", State: []string{topology.LabelWitness}},
 		}}
-		v.facts.Outage.Primary, v.Monitor.Majority.Mode = "s1", election.MajorityOfAll
+		v.facts.Outage.Primary, v.facts.Deserted, v.Monitor.Majority.Mode = "s1", "s1", election.MajorityOfAll
 		c.change(&v)
 		text := ""
 		if lone, found := v.findLonePrimary(); found {

@@ -80,7 +80,7 @@ func (b *Builder) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 		nameOwners(b.Rosters[i], v.LockOwner, v.PrimaryLockOwner)
 	}
 	if src := s.Graph.Sources(i); len(src) > 0 {
-		v.Source = s.Servers[src[0]].Name
+		v.Source, facts.BeyondSource = s.Servers[src[0]].Name, hasMore(sv, &s.Servers[src[0]])
 	}
 	v.Restarting = b.Store.Restarts.Announced(s, sv.Name)
 	if !sv.EverSeen {
@@ -125,6 +125,17 @@ func (b *Builder) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 		v.Replication[k] = rv
 	}
 	return v
+}
+
+// hasMore compares the last answers of two servers. It is conclusive only if the source has answered later than the replica.
+func hasMore(replica, source *topology.Server) bool {
+	for id := range replica.BinlogState.All() {
+		if !source.BinlogState.Contains(id) && !source.Inherited.Contains(id) {
+			return true
+		}
+	}
+	logged := source.BinlogState.Set().Union(source.Committing)
+	return !logged.Contains(replica.BinlogState.Set()) || replica.Suspect || replica.UnloggedBeyond(source) != ""
 }
 
 // addMaintenance shows the maintenance that an operator has begun. That of a witness's role is not shown.

@@ -89,5 +89,6 @@ function errorView(error) {
   return error.refusals.map((r) => el("div.notice.bad",
     el("p", el("strong", "Refused: "), r.text),
     r.remedy && el("p", `Remedy: ${r.remedy}`),
-    r.can_be_forced && el("p.muted", "To override this check, use lockstepctl with --force.")));
+    // The remedy of primary_up offers --force itself, and only if waiting cannot help.
+    r.can_be_forced && r.code !== "primary_up" && el("p.muted", "To override this check, use lockstepctl with --force.")));
 }
