@@ -1,9 +1,5 @@
 package report
 
-// CodePrimaryUp is the refusal to replace a primary that answers. Clients add no hint that it can be forced: its remedy offers
-// --force where replacePrimary applies, and otherwise waiting or the remedy itself is the better way.
-const CodePrimaryUp = "primary_up"
-
 // Refusals are the rows of the catalog for the reasons why an operation does not start.
 var Refusals = []Group{
 	{"Any operation", []Entry{

@@ -123,3 +123,7 @@ var (
 	replacePrimary = Offer{Operation: "failover", Force: true, If: OnPrimary | Commandable, Unless: Recent, Optional: true,
 		Text: "%[1]s. Or replace the primary: %[2]s"}
 )
+
+// CodePrimaryUp is the refusal to replace a primary that answers. Clients add no hint that it can be forced: its remedy offers
+// --force where replacePrimary applies, and otherwise waiting or the remedy itself is the better way.
+const CodePrimaryUp = "primary_up"
