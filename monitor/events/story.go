@@ -25,6 +25,10 @@ func (b *batch) story(r operation.Record) string {
 
 // lossText words the finding that lockstepctl history shows, and never claims more than that finding.
 func lossText(r operation.Record) string {
+	advice := ""
+	if r.TurnedAt != nil && r.From != "" {
+		advice = "\nKeep the data of " + r.From + " until you have looked for transactions that only it has (docs/runbooks/errant.md)."
+	}
 	switch outcome, finding := r.DataLoss(); outcome {
 	case operation.Done:
 		// The last clause is the proof, which the history has.
@@ -34,9 +38,9 @@ func lossText(r operation.Record) string {
 		}
 		return "No confirmed commit was lost" + exceptions + "."
 	case operation.Warned:
-		return "Confirmed commits MAY HAVE BEEN LOST" + strings.TrimPrefix(finding, evidence.LossPossible) + "."
+		return "Confirmed commits MAY HAVE BEEN LOST" + strings.TrimPrefix(finding, evidence.LossPossible) + "." + advice
 	default:
-		return "It is not known whether confirmed commits were lost" + strings.TrimPrefix(finding, evidence.LossUnknown) + "."
+		return "It is not known whether confirmed commits were lost" + strings.TrimPrefix(finding, evidence.LossUnknown) + "." + advice
 	}
 }
 

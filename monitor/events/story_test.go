@@ -29,6 +29,9 @@ func TestLossIsDeniedOnlyByTheCheck(t *testing.T) {
 			Outcome: operation.Undone, EndedAt: at},
 	} {
 		require.True(t, strings.HasPrefix(lossText(r), want), lossText(r))
+		r.From = "s1"
+		inDoubt := strings.HasPrefix(want, "Confirmed") || strings.HasSuffix(want, "whether confirmed commits")
+		require.Equal(t, inDoubt, strings.Contains(lossText(r), "Keep the data of s1"), want)
 	}
 }
 

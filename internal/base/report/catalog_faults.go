@@ -83,7 +83,7 @@ var Faults = []Group{
 			Doc: "The last delivery to a [hook](hooks.md) of a daemon has failed. The hook's next success, or a reload of that " +
 				"daemon, ends the fault"},
 		{Code: CodeReloadFailed, Verdict: Harmless, Traits: Notice | OfMonitors,
-			Means: "That daemon keeps its previous configuration and passwords, and may not work after its next start.",
+			Means: "The previous configuration and passwords stay in effect there, and the next start may fail.",
 			Doc: "A daemon has refused its last [reload](../operate/upgrading.md#change-the-configuration). Correct the " +
 				"cause, and reload again"},
 		{Code: "report_unreadable", Verdict: Unverifiable,
