@@ -48,7 +48,17 @@ func TestErrantReplica(t *testing.T) {
 	s3.MustExec(t, "SET STATEMENT gtid_domain_id=7 FOR INSERT INTO app.errant VALUES (1)")
 	for _, x := range []running{m, second} {
 		v := until(t, x, 30*time.Second, "it gets no new readers", drained)
-		require.Regexp(t, `They were written .* UTC and changed rows of app\.errant$`, faultText(v, "errant"))
+		require.Regexp(t, `They (include transactions that )?were written .* UTC and changed rows of app\.errant$`, faultText(v, "errant"))
+	}
+	// The label stays, so the monitors must tell one another whether it is a setting.
+	for _, drain := range []string{"on", "off"} {
+		accepted(t, m, monitor.Command{Action: monitor.ActDrain, Server: "s3", Value: drain})
+		for _, x := range []running{m, second} {
+			until(t, x, 15*time.Second, "both follow drain "+drain, func(v monitor.View) bool {
+				s := v.Servers[2]
+				return drained(v) && s.Drained() == (drain == "on") && s.Avoided == (drain == "off") && len(s.NotFollowing) == 0
+			})
+		}
 	}
 	accepted(t, m, monitor.Command{Action: monitor.ActDrain, Server: "s2", Value: "on"})
 	for _, x := range []running{m, second} {

@@ -177,15 +177,34 @@ func ownErrant(s, primary *Server) string {
 		return ""
 	}
 	for id := range s.BinlogState.All() {
-		own := uint64(id.Server) == s.ServerID || s.ForeignErrant.Contains(id)
-		if !own || primary.BinlogState.Contains(id) || primary.Inherited.Contains(id) {
-			continue
-		}
-		if lost := primary.Evidence == Outdated && s.handedOver(id, primary); !lost {
+		if s.isErrant(id, primary) {
 			return id.String()
 		}
 	}
-	return s.BinlogState.Set().ForUUID(s.UUID).Union(s.ForeignErrant.Set()).Subtract(primary.BinlogState.Set()).String()
+	return s.errantSet(s.BinlogState.Set(), primary).String()
+}
+
+// ErrantIn returns the part of a history of a replica that is errant in the sense of OwnErrant.
+func ErrantIn(history gtid.State, s, primary *Server) gtid.State {
+	if s.Flavor == MySQL {
+		return gtid.StateOfSet(s.errantSet(history.Set(), primary).Intersect(history.Set()))
+	}
+	errant := slices.DeleteFunc(slices.Collect(history.All()), func(id gtid.GTID) bool { return !s.isErrant(id, primary) })
+	state, _ := gtid.NewState(errant...) // a part of a state is valid
+	return state
+}
+
+func (s *Server) isErrant(id gtid.GTID, primary *Server) bool {
+	own := uint64(id.Server) == s.ServerID || s.ForeignErrant.Contains(id)
+	if !own || primary.BinlogState.Contains(id) || primary.Inherited.Contains(id) {
+		return false
+	}
+	lost := primary.Evidence == Outdated && s.handedOver(id, primary)
+	return !lost
+}
+
+func (s *Server) errantSet(history gtid.Set, primary *Server) gtid.Set {
+	return history.ForUUID(s.UUID).Union(s.ForeignErrant.Set()).Subtract(primary.BinlogState.Set())
 }
 
 // skipped names a transaction that a replica has written itself, as the primary knows, and lacks

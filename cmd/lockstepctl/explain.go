@@ -147,7 +147,9 @@ func explainServer(s monitor.ServerView) string {
 	if slices.Contains(s.State, topology.LabelRebuilding) {
 		why = append(why, "it is being rebuilt")
 	}
-	if slices.Contains(s.StateWithoutExpected(), topology.LabelDrained) {
+	if s.Avoided {
+		why = append(why, "errant transactions have changed its rows")
+	} else if slices.Contains(s.StateWithoutExpected(), topology.LabelDrained) {
 		why = append(why, "it is being drained")
 	}
 	if up(s) {

@@ -64,7 +64,7 @@ func (a *app) untilDrained() func(monitor.View, string) string {
 	var markedAt time.Time
 	return func(v monitor.View, server string) string {
 		s := v.Servers[slices.IndexFunc(v.Servers, func(s monitor.ServerView) bool { return s.Name == server })]
-		if !replica.FromLabels(s.State).Has(replica.Drained | replica.Maintenance) {
+		if !takenOut(s) {
 			markedAt = time.Time{}
 		} else if markedAt.IsZero() {
 			markedAt = time.Now()
@@ -74,6 +74,10 @@ func (a *app) untilDrained() func(monitor.View, string) string {
 		}
 		return a.notDrained(v, s)
 	}
+}
+
+func takenOut(s monitor.ServerView) bool {
+	return replica.FromLabels(s.StateWithoutAvoided()).Has(replica.Drained | replica.Maintenance)
 }
 
 // notDrained says which connections of the daemons a server still has.
@@ -87,7 +91,7 @@ func (a *app) notDrained(v monitor.View, s monitor.ServerView) string {
 				clean(strings.Join(s.Uncounted, ", ")))
 		}
 		return ""
-	case !replica.FromLabels(s.State).Has(replica.Drained | replica.Maintenance):
+	case !takenOut(s):
 		return server + " is neither drained nor in maintenance: run lockstepctl drain set " + human.ShellWord(server)
 	case len(s.NotFollowing) > 0:
 		return "not followed yet by " + strings.Join(s.NotFollowing, ", ")

@@ -17,8 +17,10 @@ func TestWaitDrainedLetsRoutersFollow(t *testing.T) {
 		v.Monitor.Timing.IntervalMS = 1000
 		missing := new(app).untilDrained()
 		require.Contains(t, missing(v, "s3"), "neither drained nor in maintenance")
+		v.Servers[0].State, v.Servers[0].Avoided = append(v.Servers[0].State, topology.LabelDrained), true
+		require.Contains(t, missing(v, "s3"), "run lockstepctl drain set s3", "readers can return to an avoided replica")
 		time.Sleep(time.Minute)
-		v.Servers[0].State = append(v.Servers[0].State, topology.LabelDrained)
+		v.Servers[0].Avoided = false
 		require.Contains(t, missing(v, "s3"), "Go programs")
 		time.Sleep(2 * time.Second)
 		require.Empty(t, missing(v, "s3"))

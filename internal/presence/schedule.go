@@ -102,7 +102,7 @@ func (d *Directory) awaits(e *entry, own Status) bool {
 
 // agree compares what this monitor expects its peers to repeat. Only the leader waits for the phase.
 func (d *Directory) agree(a, b Status) bool {
-	return a.Drain == b.Drain && a.Maintenance == b.Maintenance && (a.Phase == b.Phase || !d.leads())
+	return a.Drain == b.Drain && a.Maintenance == b.Maintenance && a.Avoided == b.Avoided && (a.Phase == b.Phase || !d.leads())
 }
 
 // expire has all slots and peers read again if an earlier answer could pass for the answer to a new announcement.

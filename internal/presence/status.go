@@ -40,6 +40,8 @@ type Status struct {
 	Phase   Phase
 	// Drain and Maintenance are the server's settings as the monitor applies them.
 	Drain, Maintenance bool
+	// Avoided is true if the monitor keeps new readers off the server without a drain. Routers and older versions read that as Drain.
+	Avoided bool
 	// Connections can be read while it changes. Only whether it is zero is exact.
 	Connections int
 }
@@ -55,7 +57,11 @@ const (
 	bitMaintenance
 	bitConnected
 	statusFlags
-	statusBits  = statusFlags + 16
+	countBits = 16
+	// bitAvoided qualifies bitDrain. It follows the count of connections, where older versions do not look.
+	bitAvoided  = statusFlags + countBits
+	statusBits  = bitAvoided + 1
+	maxCount    = 1<<countBits - 1
 	statusStart = 8 * len(record{})
 )
 
@@ -64,10 +70,10 @@ type statusWord uint32
 func (w statusWord) bit(n int) bool { return w>>n&1 == 1 }
 
 func (s Status) encode() statusWord {
-	w := statusWord(min(max(s.Connections, 0), 1<<(statusBits-statusFlags)-1)) << statusFlags
-	for n, set := range [statusFlags]bool{
+	w := statusWord(min(max(s.Connections, 0), maxCount)) << statusFlags
+	for n, set := range [statusBits]bool{
 		bitKnown: s.Known && !s.Leaving, bitCarries: s.Carries || s.Leaving, bitSoon: s.Phase >= Soon, bitHold: s.Phase == Hold,
-		bitDrain: s.Drain, bitMaintenance: s.Maintenance, bitConnected: s.Connections > 0,
+		bitDrain: s.Drain || s.Avoided, bitMaintenance: s.Maintenance, bitConnected: s.Connections > 0, bitAvoided: s.Avoided,
 	} {
 		if set {
 			w |= 1 << n
@@ -86,7 +92,8 @@ func parseStatus(digits string) (w statusWord) {
 }
 
 func (w statusWord) decode() Status {
-	s := Status{Known: w.bit(bitKnown) || w.bit(bitCarries), Carries: w.bit(bitCarries), Drain: w.bit(bitDrain), Maintenance: w.bit(bitMaintenance)}
+	s := Status{Known: w.bit(bitKnown) || w.bit(bitCarries), Carries: w.bit(bitCarries), Maintenance: w.bit(bitMaintenance)}
+	s.Drain, s.Avoided = w.bit(bitDrain) && !w.bit(bitAvoided), w.bit(bitDrain) && w.bit(bitAvoided)
 	s.Leaving = s.Carries && !w.bit(bitKnown)
 	switch {
 	case w.bit(bitHold):
@@ -95,14 +102,14 @@ func (w statusWord) decode() Status {
 		s.Phase = Soon
 	}
 	if w.bit(bitConnected) {
-		s.Connections = max(int(w>>statusFlags), 1)
+		s.Connections = max(int(w>>statusFlags&maxCount), 1)
 	}
 	return s
 }
 
 // width is how many bits to read next time.
 func (w statusWord) width() int {
-	if w.bit(bitConnected) {
+	if w.bit(bitConnected) || w.bit(bitDrain) {
 		return statusBits
 	}
 	return statusFlags

@@ -229,7 +229,7 @@ func (b *batch) servers() {
 			b.add(name, func(e *Event) { e.Server, e.Reason = s.Name, reason })
 		}
 		label := func(l, on, off, reason string) {
-			before, now := slices.Contains(was.State, l), slices.Contains(s.State, l)
+			before, now := slices.Contains(was.StateWithoutAvoided(), l), slices.Contains(s.StateWithoutAvoided(), l)
 			switch {
 			case now && !before:
 				tell(on, reason)

@@ -82,7 +82,7 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 		if v.Drain.Holds(s.Name) {
 			out.held = s.Name
 		}
-		switch problems := replica.FromLabels(s.State); {
+		switch problems := replica.FromLabels(s.StateWithoutAvoided()); {
 		case problems.Has(replica.Rebuilding):
 			continue
 		case problems.Has(replica.Maintenance):

@@ -188,3 +188,9 @@ func TestRefusalDescribesTheOutage(t *testing.T) {
 	require.Contains(t, r.reason, "ü... Run lockstepctl explain")
 	require.LessOrEqual(t, len("Lockstep: cluster "+strings.Repeat("c", 63)+": no primary: "+r.reason+" (waited 23h59m59.999s)"), maxErrorText)
 }
+
+func TestAvoidedReplicaKeepsItsSessions(t *testing.T) {
+	r := routes{}.next(view(), 0).next(view(label(2, topology.LabelDrained), func(v *monitor.View) { v.Servers[1].Avoided = true }), 0)
+	lagging := routes{}.next(view(), 0).next(view(label(2, topology.LabelLagging)), 0)
+	require.Equal(t, lagging.targets, r.targets)
+}

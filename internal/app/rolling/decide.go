@@ -32,7 +32,9 @@ func (v view) server(name string) monitor.ServerView {
 	return monitor.ServerView{}
 }
 
-func has(s monitor.ServerView, label string) bool { return slices.Contains(s.State, label) }
+func has(s monitor.ServerView, label string) bool {
+	return slices.Contains(s.StateWithoutAvoided(), label)
+}
 
 func answers(s monitor.ServerView) bool { return s.Evidence == topology.Answered.String() }
 

@@ -22,6 +22,7 @@ import (
 
 // node is a server of a fake cluster. After a restart it answers, replicates, votes and catches up, in that order.
 type node struct {
+	errant                         bool
 	name, source, version, unfit   string
 	votes                          int
 	started                        time.Time
@@ -119,6 +120,9 @@ func (f *fake) View(context.Context) (monitor.View, error) {
 			if on {
 				s.State = append(s.State, label)
 			}
+		}
+		if s.Avoided = n.errant && !n.drain && !n.maintenance; s.Avoided {
+			s.State = append(s.State, topology.LabelDrained)
 		}
 		v.Servers = append(v.Servers, s)
 	}
@@ -264,6 +268,15 @@ func TestOrder(t *testing.T) {
 			require.Equal(t, c.primary, f.primary)
 		})
 	}
+}
+
+func TestAvoidedReplicaIsDrainedLikeAnyOther(t *testing.T) {
+	inVirtualTime(t, "errant", 3, func(t *testing.T, f *fake) {
+		f.node("s3").errant = true
+		require.NoError(t, f.roll())
+		require.Subset(t, f.log, []string{"drain s3 on", "drain s3 "})
+		require.NotContains(t, f.log, "drain s3 off")
+	})
 }
 
 func TestRefusals(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 type ErrantChange struct {
 	// GTID is the first transaction that has changed rows.
 	GTID string `json:"gtid"`
-	// Text names the tables and the time of the errant transactions. It has no row values.
+	// Text names the tables and the time of the errant transactions that had been read. It has no row values.
 	Text string `json:"text"`
 	// File and Offset are where the errant transactions begin in the replica's binary log.
 	File   string `json:"file"`

@@ -6,7 +6,8 @@
 // probes, and marks those servers in its view.
 //
 // A replica whose errant transactions have changed rows is [Avoided] while another replica is healthy. Each monitor decides that
-// too, from the finding that the primary monitor has stored, and labels the replica as drained.
+// too, from the finding that the primary monitor has stored, and labels the replica as drained. Because that can change with each
+// tick, it is no drain for the sessions on the ports, for the events, or for a command that waits for a drain.
 //
 // A router without a daemon takes further problems from package marks.
 package replica

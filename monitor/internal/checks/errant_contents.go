@@ -68,11 +68,11 @@ func (c *errantContents) pollReplica(ctx context.Context, e *env.Env, in Input, 
 		delete(c.queries.next, s.Name)
 	}
 	x, finished := run.survey, run.survey.finished(errant)
-	if finished && run.bookmark.File != "" {
-		x.at = run.bookmark // no unread errant transaction precedes it
+	if finished {
+		x.skipTo(run.bookmark)
 	}
-	run.bookmark, run.complete = c.bookmark(s.Name), finished && !x.purged
-	if finished || c.errant.gtids[s.Name] == "" || x.pages >= maxSurveyPages || s.NoSpace || !c.queries.isDue(s, in.Now) {
+	run.bookmark, run.complete = c.bookmark(s.Name), finished && !x.gap
+	if finished || c.errant.gtids[s.Name] == "" || s.NoSpace || !c.queries.isDue(s, in.Now) {
 		return
 	}
 	next, log := x.clone(), &binlogPages{in.Fleet.Scans(), *s}
@@ -91,7 +91,7 @@ func (x *survey) outdated(errant gtid.State, scope errantScope) bool {
 	if x.changedBy != "" {
 		return !evidence.ErrantChange{GTID: x.changedBy}.Lasts(scope.server, scope.primary)
 	}
-	return errant.IsEmpty() && (x.first.File != "" || x.pages > 0)
+	return errant.IsEmpty() && x.budgetFor != ""
 }
 
 // errantFinding is what is known about the errant transactions of a replica. Its GTID is "" unless they have changed rows.
@@ -129,8 +129,9 @@ func (c *errantContents) forget(server string) {
 func (c *Checks) ErrantChanges() map[string]evidence.ErrantChange {
 	found := map[string]evidence.ErrantChange{}
 	for server, run := range c.errantContents.runs {
-		if run.survey.changedBy != "" {
-			found[server] = run.finding().ErrantChange
+		if change := run.finding().ErrantChange; change.GTID != "" {
+			change.Text = "They include transactions that " + run.survey.summary() // it stays true if more follow
+			found[server] = change
 		}
 	}
 	return found

@@ -32,10 +32,15 @@ var (
 		`(?:(?:CREATE(?:\s+OR\s+REPLACE)?|ALTER|DROP|RENAME|REPAIR|ANALYZE|OPTIMIZE)\s+TABLES?(?:\s+IF(?:\s+NOT)?\s+EXISTS)?` +
 		`|(?:CREATE(?:\s+UNIQUE)?|DROP)\s+INDEX\s+\w+\s+ON)` + targetName)
 	temporaryTable = regexp.MustCompile(statementStart + `CREATE(?:\s+OR\s+REPLACE)?\s+TEMPORARY\s`)
-	dropIfExists   = regexp.MustCompile(statementStart + `DROP\s+TABLE\s+IF\s`)
+	partitionRows  = regexp.MustCompile(statementStart + `ALTER(?:\s+ONLINE|\s+IGNORE)*\s+TABLE` + targetName +
+		`\s*\b(?:(?:WAIT\s+\d+|NOWAIT)\s+)?(?:TRUNCATE|DROP)\s+PARTITION\b(?:\s+(?P<optional>IF)\s)?`)
+	dropIfExists = regexp.MustCompile(statementStart + `DROP\s+(?:TABLE|DATABASE|SCHEMA)\s+IF\s`)
+	dropDatabase = regexp.MustCompile(statementStart + `DROP\s+(?:DATABASE|SCHEMA)(?:\s+IF\s+EXISTS)?\s+` + identifier)
+	// loadStatement skips the name of the file, which can contain any text.
+	loadStatement = regexp.MustCompile(statementStart + `LOAD\s[\w\s]+'(?:[^'\\]|\\.|'')*'[\w\s]*?\sINTO\s+TABLE` + targetName)
 	// keyword is what these patterns take for the name if the real one is written in another way.
 	keyword   = regexp.MustCompile(`(?i)^(?:INTO|FROM|TABLE|IGNORE|IF)$`)
-	plainName = regexp.MustCompile(`^[\w$.]+$`)
+	plainName = regexp.MustCompile(`^[\w$.]+\*?$`)
 )
 
 // effects is what some transactions did.
@@ -60,11 +65,16 @@ func (e *effects) note(id gtid.State, kind, info string) {
 	case "Query", "Query_compressed":
 		e.other = e.other || !changesNothing(info)
 		e.temporary = e.temporary || temporaryTable.MatchString(info)
-		if match := rowStatement.FindStringSubmatch(info); match != nil && !dropIfExists.MatchString(info) {
-			table, rows = qualifiedName(match), !e.temporary
-		} else if match := tableStatement.FindStringSubmatch(info); match != nil {
+		table, rows = e.target(info)
+	case "Execute_load_query": // LOAD DATA in statement format
+		if match := loadStatement.FindStringSubmatch(info); match != nil {
 			table = qualifiedName(match)
 		}
+		rows, e.other = !e.temporary, true
+	case "Rotate", "Stop", "Format_desc", "Start_encryption", "Gtid_list", "Previous_gtids", "Binlog_checkpoint":
+		// These lie between the transactions.
+	default:
+		e.other = true
 	}
 	if rows && e.changedBy == "" {
 		e.changedBy = id.String()
@@ -75,6 +85,26 @@ func (e *effects) note(id gtid.State, kind, info string) {
 		}
 		e.tables[table] = e.tables[table] || rows
 	}
+}
+
+// target returns the table that a statement names, and whether the statement is known to have changed rows.
+func (e *effects) target(statement string) (table string, rows bool) {
+	certain := !dropIfExists.MatchString(statement)
+	if match := dropDatabase.FindStringSubmatch(statement); match != nil {
+		return qualifiedName(match[1:]) + ".*", certain // without the default database
+	}
+	if match := rowStatement.FindStringSubmatch(statement); match != nil && certain {
+		return qualifiedName(match), !e.temporary
+	}
+	if match := partitionRows.FindStringSubmatch(statement); match != nil {
+		optional := partitionRows.SubexpIndex("optional")
+		rows = match[optional] == ""
+		return qualifiedName(match[:optional]), rows
+	}
+	if match := tableStatement.FindStringSubmatch(statement); match != nil {
+		return qualifiedName(match), false
+	}
+	return "", false
 }
 
 // qualifiedName joins the groups of a match: the default database, and the one or two parts of a name.
@@ -114,9 +144,17 @@ func (e *effects) listTables(changed bool) string {
 
 // describe returns the sentences about what was read; "" if no errant transaction was. complete is false if some were not read.
 func (x *survey) describe(complete bool) string {
-	if x.first.File == "" {
+	switch {
+	case x.first.File == "":
 		return ""
+	case complete:
+		return "They " + x.summary()
 	}
+	return "Not all of them have been read. Those that were read " + x.summary()
+}
+
+// summary continues a sentence whose subject is the transactions that were read.
+func (x *survey) summary() string {
 	var clauses []string
 	if when := describeTimes(x.first.time, x.last.time); when != "" {
 		clauses = append(clauses, "were written "+when)
@@ -135,10 +173,7 @@ func (x *survey) describe(complete bool) string {
 	default:
 		clauses = append(clauses, "have statements in which Lockstep recognizes no table")
 	}
-	if complete {
-		return "They " + human.List(clauses, "and")
-	}
-	return "Not all of them have been read. Those that were read " + human.List(clauses, "and")
+	return human.List(clauses, "and")
 }
 
 func describeTimes(first, last time.Time) string {

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -15,7 +16,8 @@ import (
 
 // Limits of a survey.
 const (
-	// maxSurveyPages are ten million events, which is about a binary log file of 1 GB with small transactions.
+	// maxSurveyPages are ten million events, which is about a binary log file of 1 GB with small transactions. Each new
+	// errant transaction renews that budget.
 	maxSurveyPages = 5000
 	// pagesPerRound is what one background query reads. What it has found is shown before the next one begins.
 	pagesPerRound = 100
@@ -29,16 +31,7 @@ type errantScope struct{ server, primary *topology.Server }
 
 // within returns the errant part of a history of the replica.
 func (x errantScope) within(history gtid.State) gtid.State {
-	s, p := x.server, x.primary
-	if s.Flavor == topology.MySQL {
-		all := history.Set()
-		return gtid.StateOfSet(all.ForUUID(s.UUID).Union(all.Intersect(s.ForeignErrant.Set())).Subtract(p.BinlogState.Set()))
-	}
-	errant, _ := gtid.NewState(slices.DeleteFunc(slices.Collect(history.All()), func(id gtid.GTID) bool { // a part of a state is valid
-		own := uint64(id.Server) == s.ServerID || s.ForeignErrant.Contains(id)
-		return !own || p.BinlogState.Contains(id) || p.Inherited.Contains(id)
-	})...)
-	return errant
+	return topology.ErrantIn(history, x.server, x.primary)
 }
 
 // parseHistory reads the GTIDs that an event shows. What cannot be read is empty, and therefore not errant.
@@ -62,15 +55,17 @@ func parseHistory(kind, info string) (history gtid.State) {
 // domains, goes on after the first change, and decides no repair. Reading an event twice changes nothing.
 type survey struct {
 	// at is where the reading goes on. Without a file, it begins at the newest file that precedes the errant transactions.
-	at    topology.LogPosition
-	pages int
+	at topology.LogPosition
+	// pages have been read since the replica's errant GTIDs became budgetFor, which is "" before the first round.
+	pages     int
+	budgetFor string
 	// current is the errant transaction at that position; empty within any other.
 	current gtid.State
 	// seen has the errant transactions of MySQL that were read, and seenUpTo the last of each domain and writer on MariaDB.
 	seen     gtid.Set
 	seenUpTo map[gtid.GTID]uint64
-	// purged is set if the earliest errant transactions are out of reach.
-	purged      bool
+	// gap is set if some of those were not read, because they are purged or the budget has run out.
+	gap         bool
 	first, last loggedAt
 	effects
 }
@@ -101,6 +96,15 @@ func (x *survey) covers(errant gtid.State) bool {
 // finished reports whether nothing of some errant transactions is left to read.
 func (x *survey) finished(errant gtid.State) bool { return x.current.IsEmpty() && x.covers(errant) }
 
+// skipTo moves on to a position before which no errant transaction is unread. Once the reading has begun, it never moves back.
+func (x *survey) skipTo(p topology.LogPosition) {
+	// The number in a file's name can gain a digit.
+	order := cmp.Or(cmp.Compare(len(p.File), len(x.at.File)), cmp.Compare(p.File, x.at.File), cmp.Compare(p.Offset, x.at.Offset))
+	if p.File != "" && (order > 0 || x.budgetFor == "") {
+		x.at = p
+	}
+}
+
 // read takes in a page of the file at x.at.
 func (x *survey) read(page *sqlrows.Table, scope errantScope) {
 	for k := range page.Rows {
@@ -120,34 +124,45 @@ func (x *survey) read(page *sqlrows.Table, scope errantScope) {
 }
 
 func (x *survey) begin(errant gtid.State) {
-	if x.current = errant; x.covers(errant) {
+	if x.current = errant; errant.IsEmpty() || x.covers(errant) && x.first.File != "" {
 		return
 	}
 	if x.last = (loggedAt{LogPosition: x.at}); x.first.File == "" {
 		x.first = x.last
 	}
+	x.markSeen(errant)
+}
+
+func (x *survey) markSeen(errant gtid.State) {
 	x.seen = x.seen.Union(errant.Set())
 	for id := range errant.All() {
 		if x.seenUpTo == nil {
 			x.seenUpTo = map[gtid.GTID]uint64{}
 		}
-		x.seenUpTo[gtid.GTID{Domain: id.Domain, Server: id.Server}] = id.Seq
+		writer := gtid.GTID{Domain: id.Domain, Server: id.Server}
+		x.seenUpTo[writer] = max(x.seenUpTo[writer], id.Seq)
 	}
 }
 
-// advance reads for one round. more is true if the round has ended before the errant transactions or the log did.
+// giveUp ends the search for some errant transactions, so that only later ones are read.
+func (x *survey) giveUp(errant gtid.State) {
+	x.gap, x.current = x.gap || !x.finished(errant), gtid.State{}
+	x.markSeen(errant)
+}
+
+// advance reads for one round. more is true if the round has ended before the errant transactions, the budget or the log did.
 func (x *survey) advance(ctx context.Context, log *binlogPages, scope errantScope) (more bool, err error) {
+	errant := scope.within(scope.server.BinlogState)
+	if text := errant.String(); text != x.budgetFor {
+		x.budgetFor, x.pages = text, 0
+	}
 	files, err := log.starts(ctx)
-	file := func() int {
-		return slices.IndexFunc(files, func(p topology.LogPosition) bool { return p.File == x.at.File })
+	if err == nil {
+		err = x.seek(ctx, log, files, scope)
 	}
-	if err == nil && file() < 0 {
-		err = x.rewind(ctx, log, files, scope)
-	}
-	if err != nil || file() < 0 {
+	if err != nil || x.file(files) < 0 || x.finished(errant) {
 		return false, err
 	}
-	errant := scope.within(scope.server.BinlogState)
 	for range min(pagesPerRound, maxSurveyPages-x.pages) {
 		page, err := log.events(ctx, x.at, eventsPerPage)
 		if err != nil {
@@ -155,34 +170,50 @@ func (x *survey) advance(ctx context.Context, log *binlogPages, scope errantScop
 		}
 		x.pages++
 		x.read(&page, scope)
-		ended := len(page.Rows) < eventsPerPage
+		ended, next := len(page.Rows) < eventsPerPage, x.file(files)+1
 		if ended {
 			x.current = gtid.State{}
 		}
-		if x.finished(errant) || ended && file()+1 == len(files) {
+		if x.finished(errant) || ended && next == len(files) {
 			return false, nil
 		}
 		if ended {
-			x.at = files[file()+1]
+			x.at = files[next]
 		}
+	}
+	if x.pages >= maxSurveyPages {
+		x.giveUp(errant)
+		return false, nil
 	}
 	return true, nil
 }
 
-// rewind moves to the newest file before which the server had no errant transaction, or else as far back as it may.
-func (x *survey) rewind(ctx context.Context, log *binlogPages, files []topology.LogPosition, scope errantScope) error {
-	for _, file := range slices.Backward(files[max(len(files)-maxFilesBack, 0):]) {
+// file returns the index of the file that is being read; -1 if there is none yet, or if it is purged.
+func (x *survey) file(files []topology.LogPosition) int {
+	return slices.IndexFunc(files, func(p topology.LogPosition) bool { return p.File == x.at.File })
+}
+
+// seek moves on to the newest file that no unread errant transaction precedes. If there is none and the survey has no file, it
+// begins as far back as it may, and gives up on what precedes that file.
+func (x *survey) seek(ctx context.Context, log *binlogPages, files []topology.LogPosition, scope errantScope) error {
+	reading := x.file(files)
+	if reading >= 0 && (x.pages > 0 || !x.current.IsEmpty()) {
+		return nil
+	}
+	for i, file := range slices.Backward(files[max(len(files)-maxFilesBack, reading+1):]) {
 		head, err := log.events(ctx, file, headEvents)
 		if err != nil {
 			return err
 		}
-		x.at, x.purged = file, false
+		var before gtid.State
 		for k := range head.Rows {
 			if kind := head.Row(k).String("Event_type"); kind == "Gtid_list" || kind == "Previous_gtids" {
-				x.purged = !x.covers(scope.within(parseHistory(kind, head.Row(k).String("Info"))))
+				before = scope.within(parseHistory(kind, head.Row(k).String("Info")))
 			}
 		}
-		if !x.purged {
+		if x.covers(before) || i == 0 && reading < 0 {
+			x.giveUp(before)
+			x.at = file
 			break
 		}
 	}

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -42,7 +44,7 @@ func (l listedLog) Look(_ context.Context, _, sql string) ([]sqlrows.Table, erro
 	return []sqlrows.Table{page}, err
 }
 
-func surveyOnce(t *testing.T, x *survey, log listedLog, scope errantScope) (more bool) {
+func surveyOnce(t *testing.T, x *survey, log executor.SideReader, scope errantScope) (more bool) {
 	t.Helper()
 	more, err := x.advance(t.Context(), &binlogPages{log, *scope.server}, scope)
 	require.NoError(t, err)
@@ -63,8 +65,20 @@ func TestWhatErrantTransactionsDid(t *testing.T) {
 		"Query|SET STATEMENT gtid_domain_id=9 FOR CREATE TABLE a.t (v INT)":    "have statements on a.t",
 		"Query|CREATE INDEX i ON a.t (v)":                                      "have statements on a.t",
 		"Query|CREATE TEMPORARY TABLE t (v INT)\nQuery|INSERT t VALUES (1)":    "have statements on t",
-		"Query|CREATE USER u IDENTIFIED BY 'secret'":                           unknown,
-		"Query|FLUSH PRIVILEGES\nQuery|ANALYZE TABLE t":                        "are only FLUSH, ANALYZE TABLE or OPTIMIZE TABLE",
+
+		"Execute_load_query|use `app`; LOAD DATA LOCAL INFILE 'into table secret' IGNORE INTO TABLE `t` (v)": "changed rows of app.t",
+
+		"Begin_load_query|;file_id=1\nExecute_load_query|secret":                 "changed rows",
+		"Incident|#1 (LOST_EVENTS)":                                              unknown,
+		"Query|FLUSH LOGS\nRotate|bin.2;pos=4\nFormat_desc|\nBinlog_checkpoint|": "are only FLUSH, ANALYZE TABLE or OPTIMIZE TABLE",
+		"Query|use `app`; DROP DATABASE `old`":                                   "changed rows of old.*",
+		"Query|drop schema if exists old":                                        "have statements on old.*",
+		"Query|ALTER TABLE a.t TRUNCATE PARTITION p0":                            "changed rows of a.t",
+		"Query|use `a`; alter online table `t` drop partition p0":                "changed rows of a.t",
+		"Query|ALTER TABLE a.t DROP PARTITION IF EXISTS p0":                      "have statements on a.t",
+		"Query|ALTER TABLE a.t DROP partition_key":                               "have statements on a.t",
+		"Query|CREATE USER u IDENTIFIED BY 'secret'":                             unknown,
+		"Query|FLUSH PRIVILEGES\nQuery|ANALYZE TABLE t":                          "are only FLUSH, ANALYZE TABLE or OPTIMIZE TABLE",
 	} {
 		scope := errantScope{loggedUpTo(t, "0-2-5,0-1-11,9-2-1"), loggedUpTo(t, "0-2-5,0-1-20")}
 		const regular = "\nTable_map|table_id: 8 (app.regular)"
@@ -93,7 +107,7 @@ func TestSurveyOfMySQL(t *testing.T) {
 	for primaryHas, purged := range map[string]bool{":1-2": false, ":1": true} {
 		x, scope := &survey{}, errantScope{server(own + ":1-3"), server(own + primaryHas)}
 		require.False(t, surveyOnce(t, x, log, scope))
-		require.Equal(t, purged, x.purged)
+		require.Equal(t, purged, x.gap)
 		change := evidence.ErrantChange{GTID: x.changedBy}
 		require.True(t, change.Lasts(scope.server, scope.primary))
 		require.False(t, change.Lasts(server(own+":1-2"), scope.primary), "rebuilt")
@@ -109,9 +123,71 @@ func TestSurveyIsBounded(t *testing.T) {
 		}
 		return fmt.Sprintf("Table_map|table_id: 7 (app.t%04d)", at%eventsPerPage)
 	})
-	x, scope := &survey{pages: maxSurveyPages - 2}, errantScope{loggedUpTo(t, "9-2-99999999"), loggedUpTo(t, "0-1-20")}
-	require.True(t, surveyOnce(t, x, endless, scope))
+	x := &survey{pages: maxSurveyPages - 2, budgetFor: "9-2-99999999"}
+	scope := errantScope{loggedUpTo(t, x.budgetFor), loggedUpTo(t, "0-1-20")}
+	require.False(t, surveyOnce(t, x, endless, scope))
 	require.Equal(t, maxSurveyPages, x.pages)
+	require.True(t, x.finished(scope.within(scope.server.BinlogState)))
 	require.Equal(t, "Not all of them have been read. Those that were read changed rows of app.t0001, app.t0002, app.t0003 and "+
 		"at least 997 more", x.describe(false))
+}
+
+// listedLogs are the files bin.1, bin.2 and so on.
+type listedLogs []listedLog
+
+func (l listedLogs) Look(ctx context.Context, server, sql string) ([]sqlrows.Table, error) {
+	list := sqlrows.Table{Columns: []string{"Log_name"}}
+	for i, file := range l {
+		name := fmt.Sprint("bin.", i+1)
+		if strings.Contains(sql, name) {
+			return file.Look(ctx, server, sql)
+		}
+		list.Rows = append(list.Rows, []*string{&name})
+	}
+	return []sqlrows.Table{list}, nil
+}
+
+// regularAfter is a file whose other transactions would use up any budget.
+func regularAfter(events ...string) listedLog {
+	return func(at int) string { return cmp.Or(logOf(events...)(at), "Gtid|BEGIN GTID 0-1-11") }
+}
+
+func TestLaterErrantTransactionGetsANewBudgetAndSkipsOlderFiles(t *testing.T) {
+	t.Parallel()
+	x, primary := &survey{}, loggedUpTo(t, "0-1-20")
+	logs := listedLogs{regularAfter("Gtid_list|[]", "Gtid|GTID 9-2-1", "Query|FLUSH LOGS")}
+	require.False(t, surveyOnce(t, x, logs, errantScope{loggedUpTo(t, "9-2-1"), primary}))
+	x.pages = maxSurveyPages
+	logs = append(logs, logOf("Gtid_list|[9-2-1]", "Gtid|BEGIN GTID 9-2-2", "Table_map|table_id: 7 (app.t)"), logOf("Gtid_list|[9-2-2]"))
+	surveyOnce(t, x, logs, errantScope{loggedUpTo(t, "9-2-2"), primary})
+	require.Equal(t, "9-2-2", x.changedBy)
+	require.False(t, x.gap)
+}
+
+func TestPurgedErrantTransactionsAreNotSearchedFor(t *testing.T) {
+	t.Parallel()
+	x, scope := &survey{}, errantScope{loggedUpTo(t, "9-2-1"), loggedUpTo(t, "0-1-20")}
+	require.False(t, surveyOnce(t, x, regularAfter("Gtid_list|[9-2-1]"), scope))
+	require.Zero(t, x.pages)
+	require.True(t, x.gap)
+	require.True(t, x.finished(scope.within(scope.server.BinlogState)))
+	require.True(t, x.outdated(gtid.State{}, scope), "after a correction, the GTIDs can be used again")
+}
+
+func TestBookmarkMovesASurveyOnlyForwards(t *testing.T) {
+	t.Parallel()
+	at := func(file string, offset uint64) topology.LogPosition {
+		return topology.LogPosition{File: file, Offset: offset}
+	}
+	start := at("bin.999999", 50)
+	for bookmark, moves := range map[topology.LogPosition]bool{
+		{}: false, at("bin.999998", 90): false, at("bin.999999", 4): false, at("bin.999999", 90): true, at("bin.1000000", 4): true,
+	} {
+		x := &survey{at: start, budgetFor: "9-2-1"}
+		x.skipTo(bookmark)
+		require.Equal(t, moves, x.at != start, bookmark)
+	}
+	x := &survey{at: start}
+	x.skipTo(at("bin.000001", 4))
+	require.Equal(t, "bin.000001", x.at.File, "the log of a replica that is not errant may have been reset")
 }

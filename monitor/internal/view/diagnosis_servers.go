@@ -116,7 +116,7 @@ func (v diagnoser) diagnoseDrained(s *ServerView) (d Diagnosis) {
 	case s.facts.Barred.Code == string(members.Joining):
 		d = Diagnosis{Code: "drained", Happened: s.Name + " is being added and has no vote yet.", Means: "It gets no readers.",
 			Action: "Wait until it has caught up."}
-	case s.facts.Avoided: // this monitor has not compared the server with a running primary yet
+	case s.Avoided: // this monitor has not compared the server with a running primary yet
 		d = Diagnosis{Code: "drained", Happened: "Errant transactions have changed rows on " + s.Name + ".", Means: v.describeReaders(s),
 			Action: "See docs/runbooks/errant.md"}
 	case s.facts.Filter != "":

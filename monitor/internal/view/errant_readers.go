@@ -10,8 +10,8 @@ import (
 
 const codeErrant = "errant"
 
-// AvoidErrant drains the replicas that replica.Avoided names. The ports, the health checks and the publishers follow that label,
-// and routers follow its announcement. last is the previous view, which has the marks of a passive monitor.
+// AvoidErrant sets ServerView.Avoided and its label on the replicas that replica.Avoided names. last is the previous view, which
+// has the marks of a passive monitor.
 func AvoidErrant(v, last *View) {
 	if !slices.ContainsFunc(v.Servers, func(s ServerView) bool { return s.facts.ChangedRows }) {
 		return
@@ -25,7 +25,7 @@ func AvoidErrant(v, last *View) {
 	}
 	for i, avoided := range replica.Avoided(candidates) {
 		if s := &v.Servers[i]; avoided {
-			s.facts.Avoided = true
+			s.Avoided = true
 			s.State = slices.Insert(s.State, len(s.State)-1, topology.LabelDrained) // Running is the last label
 		}
 	}
@@ -36,9 +36,9 @@ func (v diagnoser) describeReaders(s *ServerView) string {
 	problems := s.asCandidate(v.Monitor.Timing.LeaseMS).Problems
 	stop := "; to stop that" + v.where() + ", run lockstepctl drain set " + human.ShellWord(s.Name) + "."
 	switch {
-	case s.facts.Avoided && len(s.NotFollowing) > 0:
+	case s.Avoided && len(s.NotFollowing) > 0:
 		return s.Name + " gets no new readers here, but may still get some from " + human.List(s.NotFollowing, "and") + "."
-	case s.facts.Avoided:
+	case s.Avoided:
 		return s.Name + " gets no new readers while another replica can serve them."
 	case !problems.ForReaders(s.LastResort).Healthy():
 		return s.Name + " gets no new readers at present."

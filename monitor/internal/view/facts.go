@@ -57,8 +57,8 @@ type ServerFacts struct {
 	Stalled bool
 	// Filter is the replication filter for which the server is drained.
 	Filter string
-	// ChangedRows is true if errant transactions of the server are known to have changed rows, and Avoided if it is drained for that.
-	ChangedRows, Avoided bool
+	// ChangedRows is true if errant transactions of the server are known to have changed rows.
+	ChangedRows bool
 	// BeyondSource is true if the server had transactions or unlogged rows when it last answered that its source lacks.
 	BeyondSource bool
 	// Marks is what a passive monitor has read for its routers, beyond the labels.

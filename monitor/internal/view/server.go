@@ -62,6 +62,9 @@ type ServerView struct {
 	UptimeMS *int64 `json:"uptime_ms,omitempty"`
 	// LastResort is true if the server gets readers despite its lag or its stopped IO thread, because no other server can.
 	LastResort bool `json:"last_resort,omitempty"`
+	// Avoided is true if the label Drained is no setting, but only keeps new readers off rows that errant transactions have changed.
+	// That ends by itself when no other replica can serve. The label is there for the clients that do not know this field.
+	Avoided bool `json:"avoided,omitempty"`
 	// Unfit says why the server's data must not be read, however healthy the server looks.
 	Unfit string `json:"unfit,omitempty"`
 
@@ -116,10 +119,20 @@ func (s ServerView) StateWithoutExpected() []string {
 	return slices.DeleteFunc(slices.Clone(s.State), func(label string) bool { return slices.Contains(s.Expected, label) })
 }
 
+// StateWithoutAvoided returns the labels for a reader that takes Drained for a setting. Those that choose servers for new readers
+// follow all labels of State.
+func (s ServerView) StateWithoutAvoided() []string {
+	if !s.Avoided {
+		return s.State
+	}
+	return slices.DeleteFunc(slices.Clone(s.State), func(label string) bool { return label == topology.LabelDrained })
+}
+
 // Drained reports whether the server is drained or in maintenance at all daemons, and their ports have no connection
 // to it. The daemons in Uncounted may still have some.
 func (s ServerView) Drained() bool {
-	return replica.FromLabels(s.State).Has(replica.Drained|replica.Maintenance) && len(s.NotFollowing) == 0 && s.Connections == 0
+	marked := replica.FromLabels(s.StateWithoutAvoided()).Has(replica.Drained | replica.Maintenance)
+	return marked && len(s.NotFollowing) == 0 && s.Connections == 0
 }
 
 func (s ServerView) needsAttention(primary bool) bool {

@@ -97,12 +97,12 @@ func (d *drains) statuses() []presence.Status {
 }
 
 func settingsOf(s view.ServerView) presence.Status {
-	p := replica.FromLabels(s.State)
-	return presence.Status{Known: true, Drain: p.Has(replica.Drained), Maintenance: p.Has(replica.Maintenance)}
+	p := replica.FromLabels(s.StateWithoutAvoided())
+	return presence.Status{Known: true, Drain: p.Has(replica.Drained), Maintenance: p.Has(replica.Maintenance), Avoided: s.Avoided}
 }
 
 func sameSettings(a, b presence.Status) bool {
-	return a.Drain == b.Drain && a.Maintenance == b.Maintenance
+	return a.Drain == b.Drain && a.Maintenance == b.Maintenance && a.Avoided == b.Avoided
 }
 
 // ownDrain is what this monitor's switchover announces.
