@@ -91,18 +91,22 @@ func (w *worker) repeat() time.Duration {
 	}
 	v := w.hooks.viewOf(e.Cluster)
 	e.PrimaryMonitor, e.Missed = v.Monitor.Primary, 0
-	if v.Primary != nil && *v.Primary == *e.Primary && w.current().wants(e) {
+	allowed := v.Primary != nil && *v.Primary == *e.Primary && w.current().wants(e)
+	if allowed {
 		w.deliver(ctx, e, false)
-		return 0
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if r, waits := w.repetitions[e.Cluster]; waits {
-		r.dormant = true
-		w.repetitions[e.Cluster] = r
-		if r.reloaded {
-			delete(w.failures, e.Cluster)
-		}
+	r, waits := w.repetitions[e.Cluster]
+	if !waits {
+		return 0
 	}
+	if ctx.Err() != nil && w.hooks.ctx.Err() == nil { // the attempt is made up for after the event that has ended it
+		r.due = time.Now()
+	}
+	if r.dormant = !allowed; r.dormant && r.reloaded {
+		delete(w.failures, e.Cluster)
+	}
+	w.repetitions[e.Cluster] = r
 	return 0
 }

@@ -208,12 +208,12 @@ func TestWhatEndsAFailure(t *testing.T) {
 
 // A host that has lost the primary must drop its virtual address at once.
 func TestNewEventEndsAHangingRepetition(t *testing.T) {
-	for _, cluster := range []string{"shop", "another"} {
-		t.Run(cluster, func(t *testing.T) { loseWhileRepeating(t, cluster) })
+	for cluster, runs := range map[string]string{"shop": "1 1 1 2", "another": "1 1 1 2 1"} {
+		t.Run(cluster, func(t *testing.T) { loseWhileRepeating(t, cluster, runs) })
 	}
 }
 
-func loseWhileRepeating(t *testing.T, cluster string) {
+func loseWhileRepeating(t *testing.T, cluster, runs string) {
 	t.Helper()
 	m := newMover(t, unchanged)
 	m.offer(1, PrimaryChanged)
@@ -225,10 +225,11 @@ func loseWhileRepeating(t *testing.T, cluster string) {
 		_, err := os.Stat(filepath.Join(m.dir, "hanging"))
 		return err == nil
 	}, time.Minute, time.Millisecond)
+	require.NoError(t, os.Remove(filepath.Join(m.dir, "hangs")))
 	lost := event(2)
 	lost.Name, lost.Cluster = PrimaryLost, cluster
 	m.hooks.Offer(lost)
-	require.Eventually(t, func() bool { return m.runs() == "1 1 1 2" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return m.runs() == runs }, repeatInterval*9/10, time.Millisecond)
 	require.NoError(t, m.hooks.Close(t.Context()))
 	require.Empty(t, m.hooks.Failures(cluster))
 }
