@@ -49,10 +49,11 @@ const (
 // Hooks runs hooks. Each has a queue and a goroutine of its own, so that its events
 // come one after the other and in order, and a slow one delays no other.
 type Hooks struct {
-	log      zerolog.Logger
-	counters *Counters
-	backoff  time.Duration // of the first retry
-	viewOf   func(cluster string) view.View
+	log            zerolog.Logger
+	counters       *Counters
+	backoff        time.Duration // of the first retry
+	repeatInterval time.Duration
+	viewOf         func(cluster string) view.View
 
 	ctx  context.Context
 	stop context.CancelFunc
@@ -71,7 +72,8 @@ func NewHooks(log zerolog.Logger, counters *Counters) *Hooks {
 	if counters == nil {
 		counters = NewCounters()
 	}
-	return &Hooks{log: log, counters: counters, backoff: time.Second, ctx: ctx, stop: stop, ending: make(chan struct{})}
+	return &Hooks{log: log, counters: counters, backoff: time.Second, repeatInterval: time.Minute,
+		ctx: ctx, stop: stop, ending: make(chan struct{})}
 }
 
 // Set replaces the hooks. One of the same name keeps its queue: what waits for it, or has

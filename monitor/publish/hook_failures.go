@@ -51,7 +51,7 @@ func (w *worker) record(e Event, err error) {
 	if newest, known := w.newest[e.Cluster]; known && newest == e.ID {
 		delete(w.repetitions, e.Cluster)
 		if err != nil && !errors.Is(err, errFinal) && w.hook.repeats(e) {
-			w.repetitions[e.Cluster] = repetition{event: e, due: time.Now().Add(repeatInterval)}
+			w.repetitions[e.Cluster] = repetition{event: e, due: time.Now().Add(w.hooks.repeatInterval)}
 		}
 	}
 	r, addressIsWrong := w.repetitions[e.Cluster]

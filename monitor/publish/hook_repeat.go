@@ -9,8 +9,6 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
-const repeatInterval = time.Minute
-
 // repetition is the newest event about a cluster's primary, which a hook has failed to handle.
 type repetition struct {
 	event Event
@@ -70,7 +68,7 @@ func (w *worker) takeRepetition(cancel context.CancelFunc) (e Event, sleep time.
 	for cluster, r := range w.repetitions {
 		left := time.Until(r.due)
 		if left <= 0 {
-			r.due = time.Now().Add(repeatInterval)
+			r.due = time.Now().Add(w.hooks.repeatInterval)
 			w.repetitions[cluster] = r
 			w.repeating, w.interrupt = cluster, cancel
 			return r.event, 0

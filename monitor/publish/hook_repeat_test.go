@@ -216,6 +216,7 @@ func TestNewEventEndsAHangingRepetition(t *testing.T) {
 func loseWhileRepeating(t *testing.T, cluster, runs string) {
 	t.Helper()
 	m := newMover(t, unchanged)
+	m.hooks.repeatInterval = time.Hour
 	m.offer(1, PrimaryChanged)
 	require.Eventually(t, func() bool { return len(m.hooks.Failures("shop")) > 0 }, time.Minute, time.Millisecond)
 	m.touch("hangs")
@@ -229,7 +230,7 @@ func loseWhileRepeating(t *testing.T, cluster, runs string) {
 	lost := event(2)
 	lost.Name, lost.Cluster = PrimaryLost, cluster
 	m.hooks.Offer(lost)
-	require.Eventually(t, func() bool { return m.runs() == runs }, repeatInterval*9/10, time.Millisecond)
+	require.Eventually(t, func() bool { return m.runs() == runs }, time.Minute, time.Millisecond)
 	require.NoError(t, m.hooks.Close(t.Context()))
 	require.Empty(t, m.hooks.Failures(cluster))
 }
