@@ -52,9 +52,9 @@ func (c *errantContents) poll(ctx context.Context, e *env.Env, in Input) {
 		case !in.Leads || i == primary || s.Rebuilding != "":
 			delete(c.runs, s.Name)
 		case primary >= 0 && in.Servers[primary].EverSeen && s.Up() && len(s.Replication) > 0 && !in.Moving:
-			server, p := *s, in.Servers[primary]
+			server := *s
 			c.errant.annotate(&server, in.Primary)
-			c.pollReplica(ctx, e, in, errantScope{&server, &p})
+			c.pollReplica(ctx, e, in, errantScope{&server, &in.Servers[primary]})
 		}
 	}
 }
@@ -75,10 +75,11 @@ func (c *errantContents) pollReplica(ctx context.Context, e *env.Env, in Input, 
 	if finished || c.errant.gtids[s.Name] == "" || s.NoSpace || !c.queries.isDue(s, in.Now) {
 		return
 	}
-	next, log := x.clone(), &binlogPages{in.Fleet.Scans(), *s}
-	c.queries.start(ctx, s.Name, in.Now+surveyPause, func() (surveyRound, error) {
-		more, err := next.advance(ctx, log, scope)
-		next.date(ctx, in.Dater, s)
+	// The query outlives the tick, so it gets copies of the servers.
+	next, log, own := x.clone(), &binlogPages{in.Fleet.Scans(), *s}, errantScope{new(*s), new(*scope.primary)}
+	c.queries.start(ctx, own.server.Name, in.Now+surveyPause, func() (surveyRound, error) {
+		more, err := next.advance(ctx, log, own)
+		next.date(ctx, in.Dater, own.server)
 		if next.changedBy != x.changedBy {
 			e.Clock.Wake()
 		}

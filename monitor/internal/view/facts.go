@@ -59,7 +59,7 @@ type ServerFacts struct {
 	Filter string
 	// ChangedRows is true if errant transactions of the server are known to have changed rows.
 	ChangedRows bool
-	// BeyondSource is true if the server had transactions or unlogged rows when it last answered that its source lacks.
+	// BeyondSource is true if the server does not answer, and last had transactions or unlogged rows that its source lacks.
 	BeyondSource bool
 	// Marks is what a passive monitor has read for its routers, beyond the labels.
 	Marks marks.Verdict

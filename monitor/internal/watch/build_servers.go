@@ -80,7 +80,8 @@ func (b *Builder) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 		nameOwners(b.Rosters[i], v.LockOwner, v.PrimaryLockOwner)
 	}
 	if src := s.Graph.Sources(i); len(src) > 0 {
-		v.Source, facts.BeyondSource = s.Servers[src[0]].Name, hasMore(sv, &s.Servers[src[0]])
+		v.Source = s.Servers[src[0]].Name
+		facts.BeyondSource = sv.Evidence != topology.Answered && hasMore(sv, &s.Servers[src[0]])
 	}
 	v.Restarting = b.Store.Restarts.Announced(s, sv.Name)
 	if !sv.EverSeen {

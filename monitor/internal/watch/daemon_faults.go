@@ -34,8 +34,12 @@ func faultsToAnnounce(t view.Traffic) (faults presence.Faults) {
 
 // addDaemonFaults adds one fault of each kind that other daemons announce, and says who raises the alarms.
 func (b *Builder) addDaemonFaults(v *view.View) {
+	own := faultsToAnnounce(b.drains.traffic)
+	if own == 0 && !slices.ContainsFunc(b.Rosters, hasFaultyPeer) {
+		return
+	}
 	self := b.Config.announcement(b.instance)
-	self.Faults = faultsToAnnounce(b.drains.traffic)
+	self.Faults = own
 	daemons := append(peersOf(b.Rosters), self)
 	slices.SortFunc(daemons, func(a, b presence.Announcement) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Instance, b.Instance))
@@ -73,6 +77,10 @@ func (b *Builder) addDaemonFaults(v *view.View) {
 		deputy := deputyOf(v.Monitors[i].Name, daemons)
 		facts.HasDeputy, facts.IsDeputy = deputy != 0, deputy == self.Instance
 	}
+}
+
+func hasFaultyPeer(r presence.Roster) bool {
+	return slices.ContainsFunc(r.Peers, func(p presence.Peer) bool { return p.Faults != 0 })
 }
 
 // peersOf merges the rosters of all servers.
