@@ -98,8 +98,8 @@ func (b *explainer) assess(v *View, s *snapshot.Snapshot) {
 	addReadiness(v, assess.Input{
 		Sight: sight, Voters: watch.Voters(s.Servers, s.Rows), ListStored: b.List.Version > 0, Monitors: blockers,
 		NoSpareMonitor: b.spares.none(), UnknownAcknowledgers: b.Checks.Acks.UnknownClients(),
-		LoginUnverified: b.Checks.Logins.Unverified(),
-		Startups:        b.Store.Startups.Get(), EpochKept: sight.Primary >= 0 && b.Store.Epoch.Kept(s.Servers, s.Servers[sight.Primary].Site),
+		LoginUnverified: b.Checks.Logins.Unverified(), Startups: b.Store.Startups.Get(),
+		EpochKept: sight.Primary >= 0 && b.Store.Epoch.Kept(s.Servers, s.Servers[sight.Primary].Site),
 	}, b.Failover.Gate(s, s.Now), unchecked)
 }
 
