@@ -24,7 +24,7 @@ var (
 	// replicaRules ask whether a server gets the primary's transactions, and no others. After checkChannel there is a link.
 	replicaRules   = []rule{checkChannel, checkApplier, checkErrant}
 	promotionRules = slices.Concat([]rule{checkAnswers}, fitnessRules, replicaRules)
-	relayRules     = slices.Concat([]rule{checkAnswers, checkRelayComplete}, sourceRules, replicaRules)
+	relayRules     = slices.Concat([]rule{checkAnswers, checkRelayComplete, checkRescueRelay}, sourceRules, replicaRules)
 )
 
 // nominee is a server as the rules see it.

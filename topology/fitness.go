@@ -41,7 +41,8 @@ func Unfit(servers []Server, g Graph, primary, i int) (defects []Fault) {
 var (
 	// sourceRules ask whether other servers can get the primary's history from a server.
 	sourceRules  = []rule{checkBinlog, checkGTIDs, checkFilters, checkSuspect, checkBinlogFormat, checkOwnTransactions, checkVersion}
-	fitnessRules = slices.Concat([]rule{checkComplete, checkAllowed}, sourceRules, []rule{checkRelayFilters, checkUnlogged, checkDetached})
+	fitnessRules = slices.Concat([]rule{checkComplete, checkAllowed, checkRescue}, sourceRules,
+		[]rule{checkRelayFilters, checkUnlogged, checkDetached})
 )
 
 func checkComplete(r nominee) Fault { return cmp.Or(r.duplicate(), r.incomplete()) }

@@ -114,6 +114,9 @@ func ClusterFaults(servers []Server, g Graph, primary int) map[int][]Fault {
 				"remove one of them from the configuration"})
 			continue
 		}
+		if s.Rescue.On() && (s.Up() || s.Evidence.Reachable()) {
+			out[i] = append(out[i], s.rescueFault(i == primary || !s.Up()))
+		}
 		for j := range i {
 			o := &servers[j]
 			if !s.Up() || !o.Up() || s.Instance == o.Instance {

@@ -135,7 +135,7 @@ func (pl planner) deadEnd(i int) bool {
 func (pl planner) willFollow(i, to int) bool {
 	c := pl.c
 	s, t := &c.Servers[i], &c.Servers[to]
-	if i == to || !s.Up() || s.SameAs != "" || s.NoSpace {
+	if i == to || !s.Up() || s.SameAs != "" || s.NoSpace || s.Rescue.RefusesWrites {
 		return false
 	}
 	if link := c.linkFrom(i, to); link != nil && i != c.Primary {

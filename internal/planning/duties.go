@@ -43,7 +43,7 @@ func (b builder) replicaDuties(kind operation.Kind, to topology.Server, primaryS
 	c := b.c
 	for _, i := range c.Graph.Replicas(c.Primary, false) {
 		s, link := c.Servers[i], c.linkFrom(i, c.Primary)
-		if s.Name == to.Name || s.SameAs != "" || s.Maintenance || !s.Up() || link == nil {
+		if s.Name == to.Name || s.SameAs != "" || s.Maintenance || s.Rescue.RefusesWrites || !s.Up() || link == nil {
 			continue
 		}
 		d := reconcile.Duty{Server: s.Name, Channel: link.Name}

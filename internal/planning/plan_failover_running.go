@@ -35,7 +35,11 @@ func (f *failoverPlanner) fenceOldPrimary() []Step {
 	if from.Flavor == topology.MariaDB && from.Evidence == topology.WriteFailed && f.onlyReplicasConfirm() {
 		kill.action = killIfReadOnly{kill.action}
 	}
-	return []Step{newSetReadOnly(f.c, from).reversibleIf(reversible).step(from.Name).asOptional(), kill}
+	seal := newSetReadOnly(f.c, from).reversibleIf(reversible).step(from.Name).asOptional()
+	if from.Rescue.RefusesWrites { // no session has anything to commit, and one may be saving the data
+		return []Step{seal}
+	}
+	return []Step{seal, kill}
 }
 
 // onlyReplicasConfirm reports whether the old primary's commits wait once its replicas have left, as far as is known.

@@ -78,6 +78,9 @@ func (x *rebuildPlanner) chooseDonor(named string) (int, string) {
 			continue
 		}
 		why, lag := x.unfitDonor(j)
+		if s.Rescue.On() { // its pages may be damaged; an operator can still name it
+			why, lag = s.RescueMode().Text, false
+		}
 		if why == "" {
 			able = append(able, j)
 			continue

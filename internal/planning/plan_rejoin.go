@@ -122,6 +122,9 @@ func (j *rejoinPlanner) checkTables() {
 
 func (j *rejoinPlanner) checkState() {
 	k, s := j.k, j.s
+	if f := s.RescueMode(); f.Code != "" {
+		k.doubt("rescue_mode", f.Remedy, "%s should not be rejoined: %s", s.Name, f.Text)
+	}
 	switch {
 	case s.Rebuilding != "":
 		k.rebuilding(s)

@@ -53,7 +53,7 @@ func (c Cluster) dependents(i int) []int {
 }
 
 func joinable(s *topology.Server) bool {
-	inService := s.SameAs == "" && !s.Maintenance && s.Rebuilding == ""
+	inService := s.SameAs == "" && !s.Maintenance && s.Rebuilding == "" && !s.Rescue.On()
 	return s.Up() && s.ReplicationKnown && inService
 }
 

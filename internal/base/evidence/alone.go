@@ -98,7 +98,7 @@ func (f Scene) Unrivalled(i int, a Alone) (v Verdict) {
 // ShowsAlone reports whether a server's data and its copy of the row can be consulted. That includes a primary that has
 // restarted and is replaced for that reason.
 func ShowsAlone(s *topology.Server) bool {
-	return s.SameAs == "" && (s.Up() || s.Evidence == topology.Outdated || s.Evidence == topology.CrashLoop)
+	return s.SameAs == "" && (s.Up() || s.Evidence == topology.Outdated || backWithItsLog(s))
 }
 
 // yields reports whether server j can confirm nothing, and has written nothing that server i lacks.

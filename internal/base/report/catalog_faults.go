@@ -187,7 +187,7 @@ var Faults = []Group{
 	}},
 	{"Replicas", []Entry{
 		{Code: "not_replicating", Verdict: MayBlock, Effect: KeepsOut, Traits: FollowsLostReplica | MayPass,
-			Causes:  []string{"read_only_primary", "errant"},
+			Causes:  []string{"read_only_primary", "errant", "rescue_mode"},
 			Means:   "The server falls behind.",
 			Command: "rejoin", Purpose: "start its replication again",
 			Offers: []Offer{
@@ -199,7 +199,7 @@ var Faults = []Group{
 			},
 			Doc: "A channel has [stopped or failed](../runbooks/replication.md), or points to the server's own address"},
 		{Code: "not_joined", Verdict: MayBlock, Effect: KeepsOut,
-			Causes:  []string{"not_read_only", "rebuild_unfinished", "unlogged_rows", "damaged_table"},
+			Causes:  []string{"not_read_only", "rebuild_unfinished", "unlogged_rows", "damaged_table", "rescue_mode"},
 			Means:   "The server is not used until it has rejoined.",
 			Command: "rejoin", Purpose: "when its present data is no longer needed, rejoin the server",
 			Offers: []Offer{rejoin},
@@ -342,6 +342,10 @@ var Faults = []Group{
 			Offers: []Offer{replacePrimary},
 			Doc: "MySQL's `offline_mode` keeps clients and replicas from logging in. The server gets no readers; on the primary, " +
 				"writes stop without an automatic failover"},
+		{Code: "rescue_mode", Verdict: MayBlock, Effect: KeepsOut, Traits: Forcible,
+			Explains: []string{"no_candidate", "no_acknowledger", "replica_may_be_ahead"},
+			Doc: "The server was started with `innodb_force_recovery` or `innodb_read_only`. Lockstep [leaves it " +
+				"alone](../runbooks/replication.md#rescue-mode), and promotes or rejoins it only with `--force`"},
 		{Code: "starts_writable", Verdict: Harmless,
 			Doc: "On MySQL, a persisted value overrides my.cnf. Run `RESET PERSIST read_only`"},
 		{Code: "max_connections", Verdict: MayBlock, Effect: BarsClients,

@@ -95,6 +95,7 @@ func variableRow() map[string]string {
 		"binlog_format": "ROW", "semi_sync_primary": "ON", "semi_sync_timeout": "10000", "semi_sync_wait_point": "AFTER_SYNC",
 		"semi_sync_wait_no_slave": "0", "semi_sync_replica": "0", "net_timeout": "60", "instance": "db1:3306 /var/lib/mysql/",
 		"sync_binlog": "1", "flush_log": "3", "group_count": "0", "group_micros": "100000", "speed_limit": "507",
+		"force_recovery": "0", "innodb_read_only": "0",
 	}
 }
 

@@ -128,6 +128,8 @@ func (d Dialect) ProbeColumns() []string {
 		"@@global.binlog_format AS binlog_format",
 		"@@global.sync_binlog AS sync_binlog",
 		"@@global.innodb_flush_log_at_trx_commit AS flush_log",
+		"@@global.innodb_force_recovery AS force_recovery",
+		"@@global.innodb_read_only AS innodb_read_only",
 		"@@global.binlog_group_commit_sync_no_delay_count AS group_count",
 		"@@global.binlog_group_commit_sync_delay AS group_micros",
 		"CONCAT(@@hostname,':',@@port,' ',@@datadir) AS instance",
@@ -173,6 +175,7 @@ func (d Dialect) ParseVariables(s *topology.Server, row sqlrows.Row) error {
 		s.StrictMode = optional.Flag("enforce_gtid_consistency")
 	}
 	optional.Tolerate(s)
+	s.Rescue = p.Rescue(1)
 	s.LogBin = p.Flag("log_bin")
 	s.LogReplicaWrites = p.Flag("log_replica_updates")
 	s.BinlogFormat = p.Word("binlog_format", "ROW", "MIXED", "STATEMENT")

@@ -129,6 +129,7 @@ func defaults() map[string]variable {
 		"binlog_commit_wait_count": number(0), "binlog_commit_wait_usec": number(100000), "read_binlog_speed_limit": number(0),
 		"general_log": flag(0), "long_query_time": number(10), "min_examined_row_limit": number(0), "slow_query_log": flag(0),
 		"wsrep_on": flag(0), "sync_binlog": number(1), "innodb_flush_log_at_trx_commit": number(1), "max_connections": number(151),
+		"innodb_force_recovery": number(0), "innodb_read_only": flag(0),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
+	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
@@ -143,6 +144,9 @@ type server struct {
 		readOnly bool
 		semi     semiSync
 	}
+	// rescue is only shown to the probes.
+	rescue topology.Rescue
+
 	cutShort  bool      // a batch of statements was, by the end of its session
 	cutFor    *instance // the monitor of which one ended early last that stops replication
 	wasHalted bool      // when the latest batch began that stops replication

@@ -80,6 +80,7 @@ func needed(f facts) operation.Kind {
 	flashesBack := f.policy.AutoFlashback && !f.irreversible
 	switch _, deposed := f.state.Deposed[sv.Name]; {
 	case !deposed || !sv.Up() || evidence.TaintOf(sv, nil).Has(evidence.Absent):
+	case sv.Rescue.On(): // someone is saving its data, and the fault rescue_mode says so
 	case flashesBack && f.Stuck: // the server itself shows whether all of its surplus still waits
 		return operation.Flashback
 	case sv.Barred.Code == string(members.Joining): // it may be back after a recovery, with confirmed commits
@@ -128,6 +129,8 @@ func suspended(state *store.State, sv *topology.Server) string {
 		return whilePaused
 	case sv.Maintenance:
 		return inMaintenance
+	case sv.Rescue.On():
+		return sv.RescueMode().Text
 	}
 	return ""
 }

@@ -87,6 +87,9 @@ func (w *Watcher) judge(observed []topology.Server, now time.Duration) []topolog
 	if i, detail = w.Publisher.Outdated(judged, now, w.timing, switching); i >= 0 && judged[i].Name != w.stoppedByHand(judged) {
 		return withEvidence(judged, i, topology.Outdated, detail)
 	}
+	if i = snapshot.Index(judged, w.Publisher.Primary().Current); i >= 0 && judged[i].Up() && judged[i].Rescue.RefusesWrites {
+		return withEvidence(judged, i, topology.InRescueMode, judged[i].Rescue.String())
+	}
 	if i, detail = w.Failover.CrashLooping(judged, w.Publisher.Primary().Current, now, w.Runner.Moving()); i >= 0 {
 		return withEvidence(judged, i, topology.CrashLoop, detail)
 	}
