@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/util/redact"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -25,15 +24,9 @@ func (a Action) String() string { return a.text }
 // MarshalText writes the action without its secrets.
 func (a Action) MarshalText() ([]byte, error) { return []byte(a.text), nil }
 
-// statement runs to its end even after an interrupt: the server would go on with it, and overtake the recovery.
 func statement(sql string) Action {
 	return Action{sql + ";", func(ctx context.Context, s *session) error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(s.cluster.Patience, statementTimeout))
-		defer cancel()
-		if err := s.Exec(ctx, sql); err != nil {
-			return errors.New(redact.Reply(sql, err.Error()))
-		}
-		return nil
+		return s.outwaitLocks(ctx, func(ctx context.Context) error { return s.send(ctx, sql) }, s.verifyRole)
 	}}
 }
 

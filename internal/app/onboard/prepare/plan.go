@@ -383,8 +383,13 @@ func (p *planner) localStep(s *Facts, purpose string, actions []Action) {
 	if len(actions) == 0 {
 		return
 	}
-	before, after := unlogged(s, p.needsUnsealing(s))
-	p.step(s, purpose, slices.Concat(statements(before...), actions, statements(after...)), after...)
+	before, recovery := unlogged(s, p.needsUnsealing(s))
+	_, after := unlogged(s, false)
+	actions = slices.Concat(statements(before...), actions, statements(after...))
+	if p.needsUnsealing(s) {
+		actions = append(actions, reseal())
+	}
+	p.step(s, purpose, actions, recovery...)
 }
 
 func (p *planner) needsUnsealing(s *Facts) bool {

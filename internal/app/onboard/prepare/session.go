@@ -17,6 +17,8 @@ type session struct {
 	*inspect.Conn
 	cluster *Cluster
 	facts   *Facts
+	// patient is true if a statement may wait for a busy server, because no replication thread stays stopped meanwhile.
+	patient bool
 }
 
 // with gives each use a connection of its own, so that no session setting outlives its step.
