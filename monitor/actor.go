@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts/passwordhash"
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/planning"
 	"github.com/lockstep-ha/lockstep/monitor/internal/act"
@@ -33,6 +34,8 @@ type actor struct {
 	changes    changeLog
 	inbox      inbox
 	serverList serverList
+	// takeForecast is nil except in a dry run of lockstepctl.
+	takeForecast func(members.Forecast)
 }
 
 // newActor gets the operations of its monitor from find.
@@ -69,6 +72,9 @@ func (*actor) Report(v *View) report.Report { return view.OwnReport(v) }
 
 // Publish implements watch.Actor.
 func (a *actor) Publish(v *View, s *snapshot.Snapshot) {
+	if a.takeForecast != nil {
+		a.takeForecast(a.Members.Forecast(s))
+	}
 	a.alarms.review(v, s)
 	a.Views.Publish(v)
 	a.changes.record(v)

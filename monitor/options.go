@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/seam"
 	"github.com/lockstep-ha/lockstep/internal/util/logsink"
 )
@@ -61,6 +62,11 @@ func init() {
 		if m, ok := monitor.(*Monitor); ok {
 			had := &m.options.StandIns
 			had.Fleet, had.Clock, had.Rand = cmp.Or(with.Fleet, had.Fleet), cmp.Or(with.Clock, had.Clock), cmp.Or(with.Rand, had.Rand)
+		}
+	}
+	seam.Foresee = func(monitor any, take func(members.Forecast)) {
+		if m, ok := monitor.(*Monitor); ok {
+			m.takeForecast = take
 		}
 	}
 }

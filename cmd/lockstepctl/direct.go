@@ -27,6 +27,8 @@ type direct struct {
 	thorough bool
 	// peers has it wait for the list of the other monitors.
 	peers bool
+	// options are those of its monitors.
+	options []monitor.Option
 }
 
 // defaultConfig is the file of the commands that need one and have no --config.
@@ -111,7 +113,7 @@ func (d *direct) look(ctx context.Context, c config.Cluster) (monitor.View, erro
 	if err != nil {
 		return monitor.View{}, err
 	}
-	m, err := monitor.New(cfg)
+	m, err := monitor.New(cfg, d.options...)
 	if err != nil {
 		return monitor.View{}, err
 	}

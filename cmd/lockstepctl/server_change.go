@@ -27,8 +27,8 @@ func (f *changeFlags) add(cmd *cobra.Command, limit time.Duration) {
 // open checks the command line of a change to a server, and reads the server list.
 func (f *changeFlags) open(a *app, cmd *cobra.Command, server string) (*serverlist.Client, serverlist.Options, error) {
 	o := serverlist.Options{Timeout: a.timeout, Limit: f.limit, Force: f.force, DryRun: a.dryRun, Report: &changeReporter{a: a}}
-	o.Look = func(ctx context.Context, cfg config.Cluster, timeout time.Duration) (monitor.View, error) {
-		return (&direct{timeout: timeout, peers: true}).look(ctx, cfg)
+	o.Look = func(ctx context.Context, cfg config.Cluster, timeout time.Duration, options ...monitor.Option) (monitor.View, error) {
+		return (&direct{timeout: timeout, peers: true, options: options}).look(ctx, cfg)
 	}
 	if err := a.runsOnce(cmd); err != nil {
 		return nil, o, err

@@ -75,6 +75,9 @@ type Request struct {
 	Refusal string `json:"-"`
 }
 
+// Forecast says why the primary monitor would refuse a request to add, move or remove a server; "" if no reason is known.
+type Forecast func(Request) string
+
 // signedAction is put before the action of a signed request. Lockstep 0.3.0, which could not sign the next list, refuses it.
 const signedAction = "signed "
 

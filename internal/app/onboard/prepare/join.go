@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -75,7 +76,7 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 	if err := checkUnattached(n, topology.NewGraph(p.servers).Sources(len(others))); err != nil {
 		return Plan{}, err
 	}
-	if err := checkMarks(n, primary); err != nil {
+	if err := cmp.Or(checkIdleChannels(s, &primary.Server), checkMarks(n, primary)); err != nil {
 		return Plan{}, err
 	}
 	p.facts, p.servers = []Facts{*s, *p.primary}, []topology.Server{s.Server.Server, primary.Server}
@@ -111,6 +112,7 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 }
 
 // startUpNewcomer puts first what the server needs to replicate. If that is a restart, the other steps wait for a new plan.
+// A server with a channel is not restarted: with its drop-in, it would acknowledge commits before it is a member.
 func (p *planner) startUpNewcomer(n Newcomer) error {
 	if restart := p.restartSteps(n.Name); len(restart) > 0 && len(n.Replication) == 0 {
 		p.Steps, p.deferred, p.Restarts = append(restart, p.Steps...), len(p.Steps), nil
@@ -132,8 +134,8 @@ func (p *planner) startUpNewcomer(n Newcomer) error {
 func checkUnattached(n Newcomer, sources []int) error {
 	switch {
 	case len(n.Replication) > len(sources):
-		return fmt.Errorf("%s replicates from %s, which is no member; check the address, or run STOP REPLICA and RESET REPLICA ALL there",
-			n.Name, n.Replication[0].Address())
+		return fmt.Errorf("%s replicates from %s, which is no member; check the address, or run STOP REPLICA and RESET REPLICA ALL there, "+
+			"which deletes what it has not applied of its relay log", n.Name, n.Replication[0].Address())
 	case len(sources) > 0:
 	case len(n.ReaderHosts) > 0:
 		return fmt.Errorf("%s has replicas of its own (%s), so it may be the primary of another cluster; check the address",

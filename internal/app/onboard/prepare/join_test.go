@@ -12,6 +12,15 @@ import (
 )
 
 func TestJoinPlan(t *testing.T) {
+	unique, err := gtid.ParsePosition("7-9-99")
+	require.NoError(t, err)
+	stopped := func(change func(*topology.Replication)) func(*Newcomer) {
+		return func(n *Newcomer) {
+			r := &n.Replication[0]
+			r.IO, r.SQL, r.UsesGTID = "No", "No", true
+			change(r)
+		}
+	}
 	for name, c := range map[string]struct {
 		change  func(*Newcomer)
 		refusal string
@@ -24,6 +33,10 @@ func TestJoinPlan(t *testing.T) {
 		"another primary":         {func(n *Newcomer) { n.Replication, n.ReaderHosts = nil, []string{"x"} }, "has replicas of its own"},
 		"another cluster's":       {func(n *Newcomer) { n.Replication = from(9) }, "which is no member"},
 		"with a taken server_id ": {func(n *Newcomer) { n.ServerID = 2 }, "both have server_id 2"},
+		"stopped":                 {change: stopped(func(*topology.Replication) {})},
+		"a clone of a replica":    {stopped(func(r *topology.Replication) { r.RelayLogUnopened = true }), "ALL; SET GLOBAL read_only=1"},
+		"stopped without GTIDs":   {stopped(func(r *topology.Replication) { r.UsesGTID = false }), "a channel without GTIDs"},
+		"with the only copy":      {stopped(func(r *topology.Replication) { r.Received = unique }), "has 7-9-99, which s1 lacks"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			scene := stock()

@@ -25,6 +25,8 @@ type addition struct {
 
 	// attach is the request that makes the server a replica, or empty if it needs none.
 	attach members.Action
+	// hadChannel is true if the server came with a replication channel.
+	hadChannel bool
 	// sighting is the server at the address to which a member moves.
 	sighting members.Sighting
 	// workingWitness is true if the server is a witness that needs no set-up.
@@ -50,6 +52,7 @@ var (
 		(*addition).previewReplica,
 		(*addition).listReplica,
 		(*addition).join,
+		(*addition).confirmReplication,
 		(*addition).startAcknowledging,
 		finish(func(m members.Member) string { return m.Name + " was added" }),
 	}
@@ -99,5 +102,11 @@ func (c *Client) Add(ctx context.Context, server Candidate, in Installer, o Opti
 
 // wasVoter reports whether a stored list gave the server a vote before this run.
 func (a *addition) wasVoter() bool { return a.was.Votes > 0 && a.List.Version > 0 }
+
+// endWithPreview ends a dry run with the changes to the server, and the steps after those.
+func (a *addition) endWithPreview(action members.Action, steps ...string) (err error) {
+	a.outcome, err = a.preview(members.Request{Action: action, Server: a.member, Found: a.sighting}, append(a.setUpPlan, steps...)...)
+	return err
+}
 
 func (a *addition) endAsMember() { a.outcome = a.done(a.member.Name + " is a member already") }

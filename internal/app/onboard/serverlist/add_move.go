@@ -18,7 +18,7 @@ func (a *addition) identifyMoved(ctx context.Context) (err error) {
 
 func (a *addition) previewMove(context.Context) error {
 	if a.DryRun {
-		a.outcome = preview(nil, "move all monitors from "+Describe(a.was)+" to "+Describe(a.member))
+		return a.endWithPreview(members.Move, "move all monitors from "+Describe(a.was)+" to "+Describe(a.member))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package serverlist
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -18,7 +19,10 @@ func (a *addition) endIfReplicating(ctx context.Context) error {
 		return nil
 	}
 	if s, err := a.Inspect(ctx, a.member.Name); err == nil && len(s.Replication)+len(s.Replicas) > 0 {
-		a.endAsMember()
+		if a.endAsMember(); len(s.Replication) > 0 && !prepare.Replicates(&s.Server) {
+			a.warnOfIdleMember()
+			return nil
+		}
 		return a.startAcknowledging(ctx) // an interrupted command may not have come to it
 	}
 	return nil
@@ -87,7 +91,7 @@ func (a *addition) previewReplica(context.Context) error {
 		steps = append(steps, a.copy.description)
 	}
 	if a.attach != "" {
-		steps = append(steps, "make it replicate from the primary")
+		steps = append(steps, "make it replicate from the primary, if the checks of a rejoin pass, which a dry run cannot make")
 	}
 	if a.member.Votes > 0 {
 		steps = append(steps, "give it a vote when it has caught up")
@@ -95,8 +99,7 @@ func (a *addition) previewReplica(context.Context) error {
 	if a.attach == "" {
 		steps = append(steps, "restart its IO thread, if semi-sync needs that")
 	}
-	a.outcome = preview(a.setUpPlan, steps...)
-	return nil
+	return a.endWithPreview(members.Add, steps...)
 }
 
 // listReplica has the server added without a vote. An established member is left to a rejoin or a rebuild.
@@ -107,18 +110,43 @@ func (a *addition) listReplica(ctx context.Context) error {
 		return err
 	}
 	if m, _ := a.List.Value.Find(name); a.attach != members.Seed && (voter || !m.Added && m.State == "") {
-		if a.attach != "" {
-			a.Report.Warn("%s does not replicate; lockstepctl explain says whether it needs a rejoin or a rebuild", name)
+		if a.endAsMember(); a.attach == "" {
+			return a.startAcknowledging(ctx)
 		}
-		a.endAsMember()
-		return a.startAcknowledging(ctx)
+		a.warnOfIdleMember()
 	}
 	return nil
 }
 
+func (a *addition) warnOfIdleMember() {
+	a.Report.Warn("%s does not replicate; lockstepctl explain says whether it needs a rejoin or a rebuild", a.member.Name)
+}
+
+// confirmReplication is for a server that gets no vote. Any other server has had to catch up for its vote.
+func (a *addition) confirmReplication(ctx context.Context) error {
+	if a.member.Votes > 0 {
+		return nil
+	}
+	name := a.member.Name
+	var unread error
+	err := a.poll(ctx, min(a.Limit, connectTime), func() bool {
+		var s inspect.Server
+		s, unread = a.Inspect(ctx, name)
+		return unread == nil && prepare.Replicates(&s.Server)
+	})
+	if err == nil {
+		return nil
+	}
+	idle := errors.New(name + " does not replicate; lockstepctl explain says why" + thenRepeat)
+	return notJoined(name, cmp.Or(ctx.Err(), unread, idle))
+}
+
+// connectTime is how long the threads of an added replica may take to be seen running.
+const connectTime = 30 * time.Second
+
 // startAcknowledging is for a server that came with a connection, on which semi-sync has no effect yet.
 func (a *addition) startAcknowledging(ctx context.Context) error {
-	if a.DryRun || a.attach != "" {
+	if a.DryRun || a.attach != "" && !a.hadChannel {
 		return nil
 	}
 	cluster, err := prepare.NewCluster(a.Cluster(), prepare.Access{Timeout: a.Timeout, Patience: a.Limit})

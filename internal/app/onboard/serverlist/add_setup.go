@@ -60,13 +60,13 @@ func (v *survey) needsOwnCopy() bool {
 }
 func (v *survey) needsDropIn() bool { return !v.plan.DropIns[0].Loaded }
 
-// attachAction returns the request that makes the server a replica; nothing for a replica or a witness.
+// attachAction returns the request that makes the server a replica; nothing for a running replica or a witness.
 func (v *survey) attachAction() members.Action {
 	switch {
 	case v.server.Witness:
 	case v.server.Empty:
 		return members.Seed
-	case len(v.server.Replication) == 0:
+	case !prepare.Replicates(&v.server.Server.Server):
 		return members.Attach
 	}
 	return ""
@@ -94,7 +94,7 @@ func (a *addition) setUpServer(ctx context.Context) error {
 		return s.run(ctx)
 	})
 	if err == nil {
-		a.attach = s.survey.attachAction()
+		a.attach, a.hadChannel = s.survey.attachAction(), len(s.survey.server.Replication) > 0
 	}
 	return err
 }
@@ -108,7 +108,10 @@ func (s *setUp) run(ctx context.Context) (err error) {
 		}
 		if s.DryRun {
 			s.setUpPlan = s.survey.describe()
-			return nil
+			if s.survey.needsRemoval() {
+				_, err = s.previewRemoval(s.member.Name)
+			}
+			return err
 		}
 		if step.due(s.survey) {
 			if err := step.do(s, ctx); err != nil {
@@ -207,6 +210,10 @@ func (s *setUp) applyPlan(ctx context.Context) error {
 }
 
 func (s *setUp) adviseDropIn(context.Context) error {
+	if s.installer.Restart != nil && len(s.survey.server.Replication) > 0 {
+		s.Report.Warn("the program is not run, because %s has a replication channel: after a restart with its drop-in, "+
+			"it could acknowledge commits before it is a member", s.member.Name)
+	}
 	s.Report.Warn("add these lines to the my.cnf of %s, so that a restart keeps its settings:", s.member.Name)
 	s.Report.DropIn(s.survey.plan.DropIns[0].Text)
 	return nil

@@ -26,7 +26,7 @@ func (a *addition) setUpWitness(ctx context.Context) error {
 
 func (a *addition) previewWitness(context.Context) error {
 	if a.DryRun {
-		a.outcome = preview(a.setUpPlan, "add "+Describe(a.member)+" to all monitors as a witness, and give it a vote")
+		return a.endWithPreview(members.Add, "add "+Describe(a.member)+" to all monitors as a witness, and give it a vote")
 	}
 	return nil
 }

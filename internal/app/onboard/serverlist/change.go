@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
+	"github.com/lockstep-ha/lockstep/internal/seam"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -27,7 +28,7 @@ type Options struct {
 	// ConfigPath names the configuration file in messages.
 	ConfigPath string
 	// Look returns the view of a monitor that takes no lock, including the other monitors.
-	Look   func(ctx context.Context, cfg config.Cluster, timeout time.Duration) (monitor.View, error)
+	Look   func(ctx context.Context, cfg config.Cluster, timeout time.Duration, options ...monitor.Option) (monitor.View, error)
 	Report Reporter
 }
 
@@ -57,6 +58,8 @@ type change struct {
 	Options
 	// view is the cluster before the change.
 	view monitor.View
+	// forecast is for that view.
+	forecast members.Forecast
 }
 
 // begin looks at the cluster, and refuses a change that a monitor would not follow or that none would make.
@@ -68,8 +71,9 @@ func (c *change) begin(ctx context.Context) (err error) {
 	if len(c.Objections) > 0 {
 		return cmderr.Refusef("%v", c.Objections[0])
 	}
+	forecasts := seam.Forecasts[monitor.Monitor](func(f members.Forecast) { c.forecast = f })
 	// It may take a wait_timeout until a published primary is believed.
-	if c.view, err = c.Look(ctx, cfg, c.Timeout+2*(cfg.Interval+2*cfg.Timeout)); err != nil {
+	if c.view, err = c.Look(ctx, cfg, c.Timeout+2*(cfg.Interval+2*cfg.Timeout), forecasts); err != nil {
 		return err
 	}
 	holder := slices.IndexFunc(c.view.Monitors, func(p monitor.PeerView) bool { return p.Primary })
@@ -220,8 +224,10 @@ func (c *change) done(text string) *Outcome {
 	return &Outcome{Text: text, List: l}
 }
 
-// preview ends a dry run. Asking the primary monitor would write to the servers, so its checks are only named.
-func preview(beforeRequest []string, afterRequest ...string) *Outcome {
-	const ask = "ask the primary monitor, which refuses a change that the cluster or another monitor could not follow safely"
-	return &Outcome{Planned: slices.Concat(beforeRequest, []string{ask}, afterRequest)}
+// preview ends a dry run. Asking the primary monitor would write to the servers, so its answer to the request is foreseen.
+func (c *change) preview(r members.Request, steps ...string) (*Outcome, error) {
+	if refusal := c.forecast(r); refusal != "" {
+		return nil, cmderr.Refusef("%s", refusal)
+	}
+	return &Outcome{Planned: steps}, nil
 }

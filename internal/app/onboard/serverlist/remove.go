@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/lockstep-ha/lockstep/internal/app/cmderr"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 )
 
@@ -35,10 +34,8 @@ func (c *Client) Remove(ctx context.Context, name string, o Options) (*Outcome, 
 }
 
 func (c *change) previewRemoval(name string) (*Outcome, error) {
-	if name == c.view.Primary.Name {
-		return nil, cmderr.Refusef("%s is the primary; switch over first", name)
-	}
 	l := c.Members().Without(name)
-	return preview(nil, "take the vote of "+name+" away, drain it and end its replication",
-		fmt.Sprintf("remove it from all monitors, which leaves servers: %d, votes: %d", len(l.Servers), len(l.Voters()))), nil
+	return c.preview(members.Request{Action: members.Remove, Server: members.Member{Name: name}},
+		"take the vote of "+name+" away, drain it and end its replication",
+		fmt.Sprintf("remove it from all monitors, which leaves servers: %d, votes: %d", len(l.Servers), len(l.Voters())))
 }
