@@ -68,15 +68,45 @@ func findSource(servers []Server, self int, r *Replication) int {
 	if byID >= 0 && r.IO == "Yes" {
 		return byID
 	}
-	for i := range servers {
-		if s := &servers[i]; i != self && s.hasAddress(r.Host, r.Port, servers[self].beside(s)) {
-			if s.SameAs == "" {
-				return i
-			}
-			return slices.IndexFunc(servers, func(e Server) bool { return e.Name == s.SameAs })
-		}
+	if i := addressee(servers, self, r); i >= 0 && i != self {
+		return i
 	}
 	return max(byID, -1)
+}
+
+// addressee returns the server that a channel of server self reaches by its address, which may be self; -1 for none.
+// Any loopback address reaches a server on the replica's own host, unless several servers there share the port.
+func addressee(servers []Server, self int, r *Replication) int {
+	const several = -2
+	toSelf, local := false, -1
+	for i := range servers {
+		s := &servers[i]
+		if Loopback(r.Host) && i != self && !servers[self].beside(s) {
+			continue
+		}
+		samePort, sameHost := s.listensAt(r.Host, r.Port)
+		if !sameHost && (!samePort || !Loopback(r.Host)) {
+			continue
+		}
+		original := i
+		if s.SameAs != "" {
+			original = slices.IndexFunc(servers, func(e Server) bool { return e.Name == s.SameAs })
+		}
+		switch {
+		case sameHost && i != self:
+			return original
+		case sameHost:
+			toSelf = true
+		case local == -1 || local == original:
+			local = original
+		default:
+			local = several
+		}
+	}
+	if toSelf {
+		return self
+	}
+	return max(local, -1)
 }
 
 // beside reports whether a server seems to be on the same host as another one.
@@ -89,22 +119,19 @@ func (s *Server) beside(o *Server) bool {
 	return strings.EqualFold(a, b) || (Loopback(a) && Loopback(b))
 }
 
-// hasAddress reports whether a replica that is set to replicate from an address, and is on the
-// same host or not, reaches the server there.
-func (s *Server) hasAddress(host string, port int, beside bool) bool {
-	if Loopback(host) && !beside {
-		return false
-	}
+// listensAt reports whether one of the server's addresses has a port, and whether that address has the host too.
+func (s *Server) listensAt(host string, port int) (samePort, sameHost bool) {
 	for _, a := range []string{s.PrivateAddress, s.Address} {
 		h, p, err := net.SplitHostPort(a)
 		if err != nil || p != strconv.Itoa(port) {
 			continue
 		}
-		if strings.EqualFold(h, host) || Loopback(host) || (s.PeerIP != "" && s.PeerIP == host) {
-			return true
+		if strings.EqualFold(h, host) || s.PeerIP != "" && s.PeerIP == host {
+			return true, true
 		}
+		samePort = true
 	}
-	return false
+	return samePort, false
 }
 
 // Loopback reports whether a host name or address stands for the host itself.

@@ -154,7 +154,7 @@ func (s *Server) reconnectAfter(statement string) string {
 func followsItself(servers []Server, i int, r *Replication) bool {
 	s := &servers[i]
 	meansOther := func(o Server) bool { return o.Name != s.Name && o.Address == r.Address() }
-	return r.IO != "Yes" && s.hasAddress(r.Host, r.Port, true) && findSource(servers, i, r) < 0 && !slices.ContainsFunc(servers, meansOther)
+	return r.IO != "Yes" && addressee(servers, i, r) == i && findSource(servers, i, r) < 0 && !slices.ContainsFunc(servers, meansOther)
 }
 
 func (s *Server) ownAddressFault(r *Replication, primary bool) Fault {
