@@ -42,7 +42,7 @@ func TestRebuildOfAServerWrittenDuringTheCopy(t *testing.T) {
 // TestForcedRebuildOfADivergedReplica: s3 reports its own position as received, although s1 has sent it nothing.
 func TestForcedRebuildOfADivergedReplica(t *testing.T) {
 	t.Parallel()
-	const refused = sqlcode.MasterFatalErrorReadingBinlog
+	const refused, refusedByMySQL = sqlcode.MasterFatalErrorReadingBinlog, sqlcode.ServerSourceFatalErrorReadingBinlog
 	for name, tc := range map[string]struct {
 		logged, primary string
 		errno           uint64
@@ -50,6 +50,7 @@ func TestForcedRebuildOfADivergedReplica(t *testing.T) {
 		deleted         bool
 	}{
 		"s1 has refused s3":             {logged: "0-4-104", primary: "0-1-100", errno: refused, deleted: true},
+		"with MySQL's number":           {logged: "0-4-104", primary: "0-1-100", errno: refusedByMySQL, deleted: true},
 		"s3 has not been refused":       {logged: "0-4-104", primary: "0-1-100"},
 		"s2 can still get them from s1": {logged: "0-4-104", primary: "0-1-100,0-4-104", errno: refused},
 		"the log of s3 lacks some":      {logged: "0-4-102", primary: "0-1-100", errno: refused},

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
+	"github.com/lockstep-ha/lockstep/internal/dialect/mariadb"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
@@ -90,7 +90,7 @@ func onlyReceivedBy(c Cluster, target string) string {
 func divergedFromPrimary(c Cluster, replica string) bool {
 	i := c.Index(replica)
 	link := c.linkFrom(i, c.Primary)
-	if link == nil || link.IOErrno != sqlcode.MasterFatalErrorReadingBinlog {
+	if link == nil || !mariadb.SourceRefused(link.IOErrno) {
 		return false
 	}
 	primary, log := c.Servers[c.Primary], c.Servers[i].BinlogState
