@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
+	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // resetPlanner plans a reset-replication that makes server to the primary.
@@ -107,12 +108,12 @@ func (x resetPlanner) check(s topology.Server) {
 	case s.SameAs != "" || s.Name == to.Name:
 	case !resettable(s):
 		k.doubt("server_down", "bring it back, or override and rebuild it", "%s does not answer and would keep its old history", s.Name)
-	case !hasApplied(to, s.CurrentPos) && !s.CurrentPos.IsEmpty():
+	case !hasApplied(to, s.CurrentPos) && !s.CurrentPos.IsEmpty() && !x.aheadOnlyForNow(s):
 		k.doubt("data_differ", "compare the data", "%s has applied %s, and %s only %s", s.Name, s.CurrentPos, to.Name, to.CurrentPos)
 	case isDelayed(s):
 		k.doubt("delayed", "let it apply its relay log (docs/runbooks/relay-log.md#applying-a-relay-log), or override and rebuild it",
 			"%s is a delayed replica: it would lack what it has yet to apply", s.Name)
-	case slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return time.Duration(l.Seconds)*time.Second > timeout }):
+	case x.lags(s):
 		k.doubt("lagging", "wait until it has caught up, or override and rebuild it",
 			"%s is more than switchover_timeout (%v) behind", s.Name, timeout)
 	case s.Name != x.complete.Name && !slices.ContainsFunc(s.Replication, topology.Replication.Running) &&
@@ -120,6 +121,29 @@ func (x resetPlanner) check(s topology.Server) {
 		k.doubt("data_differ", "start its replication and let it catch up, or override and compare the data",
 			"%s does not replicate, and has applied only %s of %s", s.Name, s.CurrentPos, x.complete.CurrentPos)
 	}
+}
+
+// aheadOnlyForNow reports whether s has more than the new primary merely because the primary takes writes. Those stop before the
+// deletion, and the running replicas catch up.
+func (x resetPlanner) aheadOnlyForNow(s topology.Server) bool {
+	p := x.complete
+	follows := func(s topology.Server) bool { return len(s.Replication) == 1 && x.catchesUp(s, s.Replication[0]) }
+	catchesUp := x.to.Name == p.Name || follows(x.to) && !isDelayed(x.to) && !x.lags(x.to)
+	if !p.Writable() || !catchesUp {
+		return false
+	}
+	if hasApplied(p, s.CurrentPos) {
+		return true
+	}
+	// The primary may have written the rest after its own probe.
+	ofPrimary := func(id gtid.GTID) bool { return uint64(id.Server) == p.ServerID }
+	return follows(s) && s.DoneAt > p.SentAt && hasApplied(p, s.CurrentPos.Except(ofPrimary, s.BinlogState.Set().ForUUID(p.UUID)))
+}
+
+func (x resetPlanner) lags(s topology.Server) bool {
+	return slices.ContainsFunc(s.Replication, func(l topology.Replication) bool {
+		return time.Duration(l.Seconds)*time.Second > x.b.p.SwitchoverTimeout
+	})
 }
 
 // checkLock refuses while a lock would hold up the deletion on s. By then, the deletions on other servers cannot be undone.

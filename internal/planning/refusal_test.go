@@ -348,7 +348,7 @@ func refusals() map[string]refused {
 		"reset while one is down": {kind: operation.ResetReplication, code: "server_down", servers: list(server(1),
 			replica(2, 1, down)), text: "s2 does not answer and would keep its old history", forced: true, plan: true},
 		"reset though another has more": {kind: operation.ResetReplication, code: "data_differ", servers: list(server(1),
-			replica(2, 1, applied("0-1-101"))), text: "s2 has applied 0-1-101, and s1 only 0-1-100", forced: true, plan: true},
+			replica(2, 1, applied("0-1-101"), probedFirst)), text: "s2 has applied 0-1-101, and s1 only 0-1-100", forced: true, plan: true},
 		"reset though another is astray": {kind: operation.ResetReplication, code: "data_differ", servers: list(server(1),
 			replica(2, 1, applied("0-2-99"))), text: "s2 has applied 0-2-99, and s1 only 0-1-100", forced: true, plan: true},
 		"failover to one that is rebuilt": {kind: operation.Failover, code: "rebuilding",
