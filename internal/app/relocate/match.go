@@ -227,7 +227,8 @@ func (s *search) whyNone() error {
 		return cmderr.Mark(errBehind, text)
 	}
 	return cmderr.Refusef("%s and %s have logged different transactions or another order, so no position fits. "+
-		"The cause is a local write, or parallel appliers with MyISAM tables or without replica_preserve_commit_order. "+
+		"The cause is a local write, a statement that changed no row under binlog_format=STATEMENT (as pt-table-checksum sends), "+
+		"or parallel appliers with MyISAM tables or without replica_preserve_commit_order. "+
 		"Remove the cause."+replicateMore, replica, target, replica)
 }
 
