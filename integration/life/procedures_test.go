@@ -96,8 +96,8 @@ func (l *life) rebuild() {
 	l.stopClients() // the driver keeps a session on every server, so the rebuild would need --force
 	s := l.pick(l.replicas())
 	l.ctl("maintenance", "set", s.Name())
+	l.awaitAgreement(inMaintenance(s)) // on MySQL, storing the setting turns super_read_only on again
 	l.changeLocally(s, "DELETE FROM app.digit")
-	l.awaitAgreement(inMaintenance(s))
 	l.ctl("maintenance", "clear", s.Name())
 	l.copyTo([]*testdb.Server{s}, asAdmin("rebuild", s.Name(), "--yes")...)
 }
