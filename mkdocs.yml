@@ -56,6 +56,7 @@ nav:
           - setup/migrating.md
       - Your servers and data:
           - special/myisam.md
+          - special/applier-account.md
           - special/filters.md
           - special/scheduled-events.md
           - special/external-replication.md

@@ -23,6 +23,10 @@ type ApplySettings struct {
 	BinlogFilterUnknown bool
 	// FiltersUnknown is set if Filters could not be read, although the rest is known.
 	FiltersUnknown bool
+	// ChecksUnread is set if an SQL thread runs under an account, and Checks could not be read.
+	ChecksUnread bool
+	// Checks are those of each channel of a MySQL server.
+	Checks map[string]ApplierChecks
 }
 
 // filterColumns are the columns of the replica status that make a channel skip or redirect changes.

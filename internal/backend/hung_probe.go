@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/processlist"
+	mysqldialect "github.com/lockstep-ha/lockstep/internal/dialect/mysql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // earlierProbes is what a prober knows of the probes that its server has not answered. A query that waits for a mutex
@@ -116,7 +118,7 @@ func (p *prober) searchHungProbe(ctx context.Context) (*hungProbeError, error) {
 	threads := processlist.Threads(table)
 	e.forgetEnded(threads)
 	avoidsList := p.avoidsList()
-	return findHungProbe(threads, func(t processlist.Thread) bool {
+	return findHungProbe(p.sess.flavor, threads, func(t processlist.Thread) bool {
 		status := strings.HasPrefix(t.Statement, p.sess.dialect.ReplicationStatement()) && p.f.trusts(p.srv.User, t.User)
 		repeated := slices.Contains(e.own, t.ID) && (!avoidsList || !readsList(t.Statement))
 		return repeated || status && t.Time >= max(p.f.cfg.Timing.Timeout, time.Second)
@@ -128,7 +130,7 @@ func (p *prober) activeThreads(ctx context.Context) (sqlrows.Table, error) {
 	if p.earlier.listHangs {
 		return p.processes(ctx, processlist.Show)
 	}
-	query := processlist.Columns + " WHERE USER='system user' OR INFO LIKE 'SHOW % STATUS%'"
+	query := processlist.Columns + " WHERE " + mysqldialect.Replicates + " OR INFO LIKE 'SHOW % STATUS%'"
 	for _, id := range p.earlier.own {
 		query += fmt.Sprintf(" OR ID=%d", id)
 	}
@@ -136,7 +138,7 @@ func (p *prober) activeThreads(ctx context.Context) (sqlrows.Table, error) {
 }
 
 // findHungProbe returns nil unless a probe waits for the server. One that is sending its answer waits for its own network.
-func findHungProbe(threads []processlist.Thread, isProbe func(processlist.Thread) bool) *hungProbeError {
+func findHungProbe(f topology.Flavor, threads []processlist.Thread, isProbe func(processlist.Thread) bool) *hungProbeError {
 	const mostStates = 4
 	i := slices.IndexFunc(threads, func(t processlist.Thread) bool {
 		return t.Executing() && isProbe(t) && t.State != "Writing to net" && t.State != "Sending to client"
@@ -147,7 +149,7 @@ func findHungProbe(threads []processlist.Thread, isProbe func(processlist.Thread
 	hung := &hungProbeError{probe: threads[i]}
 	for _, t := range threads {
 		state := fmt.Sprintf("%q", t.Doing())
-		busy := t.User == "system user" && !idleState.MatchString(t.State)
+		busy := t.Replicates(f) && !idleState.MatchString(t.State)
 		if busy && !slices.Contains(hung.replication, state) && len(hung.replication) < mostStates {
 			hung.replication = append(hung.replication, state)
 		}

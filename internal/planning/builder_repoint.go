@@ -35,6 +35,8 @@ type repointing struct {
 	kept attach.Kept
 	// givesUp ends the confirmation at a replication error. A server's stop hook may be waiting for the operation.
 	givesUp bool
+	// replaces is set if an earlier step removes the server's channels.
+	replaces bool
 }
 
 // ownStop is what Lockstep may have stopped on a server.
@@ -70,6 +72,7 @@ func (b builder) change(r repointing) attach.Change {
 		Source: dialect.Source{Connection: r.channel, Address: addressFor(r.source), User: b.p.ReplicationUser,
 			Password: b.p.ReplicationPassword, Delay: b.delay, Demote: r.demote},
 		TLS: b.tlsOf(r.server), ReceiveOnly: r.receiveOnly, Rewind: r.rewind, Kept: r.kept,
+		Checks: b.c.ApplierChecks.For(b.c.Servers[r.server].Name), Replaces: r.replaces,
 	}
 }
 

@@ -118,6 +118,8 @@ type Cluster struct {
 	TLS bool
 	// Verification is whether those replicas verify their source.
 	Verification attach.Verification
+	// ApplierChecks are the options for new MySQL channels.
+	ApplierChecks attach.Checks
 	// OffersTLS is attach.TLS.Offered. It is known only when a rebuild, or the rejoin of an added server, is planned.
 	OffersTLS bool
 	// Drain is nil if a switchover cannot be announced.

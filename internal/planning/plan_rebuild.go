@@ -365,7 +365,7 @@ func (x *rebuildPlanner) join(c Cluster, position gtid.Position, shown string) (
 	c.OffersTLS = x.c.OffersTLS && !c.TLS // the servers were tested before the copy
 	b, i := builder{planner: newPlanner(c, x.p), delay: x.delay()}, c.Index(x.t.Name)
 	t, primary := c.Servers[i], c.Servers[c.Primary]
-	repoint, err := b.repoint(repointing{server: i, source: primary, first: b.demoteSemiSync(t)})
+	repoint, err := b.repoint(repointing{server: i, source: primary, first: b.demoteSemiSync(t), replaces: true})
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/inspect"
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/internal/dialect/mysql"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -31,7 +32,7 @@ type connectionUse struct{ limit, others int }
 
 func readConnectionUse(ctx context.Context, conn *inspect.Conn) (use connectionUse, err error) {
 	t, err := conn.Query(ctx, "SELECT CONCAT(@@global.max_connections,' ',COUNT(*)) AS numbers FROM information_schema.PROCESSLIST"+
-		" WHERE USER NOT IN ('system user','event_scheduler') AND CAST(USER AS BINARY)<>SUBSTRING_INDEX(USER(),'@',1)")
+		" WHERE NOT "+mysql.Replicates+" AND USER<>'event_scheduler' AND CAST(USER AS BINARY)<>SUBSTRING_INDEX(USER(),'@',1)")
 	if err == nil {
 		_, err = fmt.Sscan(t.Row(0).String("numbers"), &use.limit, &use.others)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
@@ -71,6 +72,7 @@ type Plan struct {
 	// tls and verification are how the replicas connected.
 	tls          bool
 	verification statetable.Verification
+	checks       attach.Checks
 }
 
 // RefusedError is why there is no plan.

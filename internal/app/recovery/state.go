@@ -36,13 +36,16 @@ func (p *planner) beginTerm() {
 	last := row[statetable.Primary](v, statetable.PrimaryName)
 	// The row is only as recent as the last change of the primary.
 	p.tls, p.verification = attach.UsesTLS(v.probes(), last.TLS), attach.ObserveVerification(v.probes(), last.Verification)
+	p.checks = attach.Checks(last.Checks).Observe(v.probes())
 	if p.semiSync = row[statetable.SemiSync](v, statetable.SemiSyncName).Wanted(); !p.semiSync.PrimaryOn {
 		p.semiSync = p.target.SemiSync
 	}
 	p.enlist()
 	p.rows = append(plan.semiSyncRow(0, p.acknowledgers(v, false)),
 		stored(plan, statetable.ClosedName, 0, statetable.Closed{Recovering: p.Server, WasWritable: p.target.Writable()}),
-		stored(plan, statetable.PrimaryName, 0, statetable.Primary{Server: p.Server, TLS: p.tls, Verification: p.verification}),
+		stored(plan, statetable.PrimaryName, 0, statetable.Primary{
+			Server: p.Server, TLS: p.tls, Verification: p.verification, Checks: p.checks,
+		}),
 		stored(plan, statetable.IntentName, 0, statetable.Events{Pending: p.Server}), // a monitor enables the scheduled events
 		plan.stopsRow(0, v),
 		stored(plan, statetable.SuspectsName, 0, p.suspects()))

@@ -12,6 +12,8 @@
 //   - An encrypted channel stays encrypted, and keeps its verification. A new channel, or one that is refused without TLS, follows
 //     the other replicas (tls_usual.go). With replication_tls, all channels are encrypted (tls.go). Without that key, only prepare,
 //     server add and a rebuild introduce TLS, after a test of every server (tls_default.go).
+//   - A new MySQL channel gets the PRIVILEGE_CHECKS_USER and the related options that its server had before, or that all other
+//     servers share (applier_checks.go).
 //   - A former primary resumes after its own writes (attach.go).
 //   - At a promotion, a MariaDB replica with filters resumes from the last transaction that it has logged, provided that it then
 //     applies nothing twice (rewind.go).

@@ -110,10 +110,14 @@ func connections(shown *sqlrows.Table, sql string) (rows [][]*string, complete b
 	if strings.Contains(sql, "INFO") {
 		columns = append(columns, "Info")
 	}
+	readsText := strings.Contains(strings.ReplaceAll(sql, "INFO IS NULL", ""), "INFO")
 	for i := range shown.Rows {
 		row := make([]*string, len(columns))
 		for j, column := range columns {
 			if value, ok := shown.Row(i).Value(column); ok {
+				if column == "Info" && !readsText {
+					value = ""
+				}
 				row[j] = &value
 			}
 		}

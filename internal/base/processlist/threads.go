@@ -4,19 +4,19 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/dialect/mysql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // Columns selects from information_schema.PROCESSLIST what Threads reads, under the names that Show uses.
-const Columns = "SELECT ID AS Id, USER AS User, COMMAND AS Command, TIME AS Time, STATE AS State, LEFT(INFO,100) AS Info" +
-	" FROM information_schema.PROCESSLIST"
+const Columns = "SELECT ID AS Id, USER AS User, HOST AS Host, COMMAND AS Command, TIME AS Time, STATE AS State," +
+	" LEFT(INFO,100) AS Info FROM information_schema.PROCESSLIST"
 
 // Thread is a row of the process list.
 type Thread struct {
-	ID                   uint64
-	User, Command, State string
-	// Host is empty in the answer to Columns.
-	Host string
+	ID                         uint64
+	User, Host, Command, State string
 	// Statement is the beginning of the current statement. It can hold secrets.
 	Statement string
 	// Time is how long the thread has been in its command, in whole seconds.
@@ -36,6 +36,11 @@ func Threads(t sqlrows.Table) (out []Thread) {
 			Host: row.String("Host"), Statement: row.String("Info"), Time: time.Duration(min(seconds, 1<<31)) * time.Second})
 	}
 	return out
+}
+
+// Replicates reports whether the thread is a replication thread of a server of that flavour.
+func (t Thread) Replicates(f topology.Flavor) bool {
+	return t.User == "system user" || f == topology.MySQL && mysql.AppliesUnderAccount(t.User, t.Host, t.Command, t.State, t.Statement)
 }
 
 // Executing reports whether the thread is in a statement. A killed one can stay there.

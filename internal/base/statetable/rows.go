@@ -44,6 +44,8 @@ type Primary struct {
 	// TLS is stored because a failover between two servers leaves no channel that shows it.
 	TLS          bool         `json:"tls,omitempty"`
 	Verification Verification `json:"verification,omitzero"`
+	// Checks is attach.Checks, and is stored for the same reason.
+	Checks map[string]topology.ApplierChecks `json:"checks,omitempty"`
 }
 
 // Verification is whether encrypted channels verify their source. With the zero value, a new channel has its server's default.

@@ -68,7 +68,7 @@ var (
 // FindBlockage reads the process list of a server on which a write has timed out. awaited is what that write waited for.
 func FindBlockage(f topology.Flavor, threads []processlist.Thread, awaited processlist.Lock) Blockage {
 	b := Blockage{Visible: slices.ContainsFunc(threads, func(t processlist.Thread) bool { return t.User != threads[0].User })}
-	running := oldestFirst(threads)
+	running := oldestFirst(f, threads)
 	for _, t := range running {
 		if t.Time >= Long+rounding(f) {
 			b.Commit = max(b.Commit, stuckIn(t))
@@ -90,9 +90,9 @@ func FindBlockage(f topology.Flavor, threads []processlist.Thread, awaited proce
 
 // oldestFirst returns the threads with a statement, from its verb on. It leaves out the appliers of an external channel,
 // which wait in a commit for each other.
-func oldestFirst(threads []processlist.Thread) (running []processlist.Thread) {
+func oldestFirst(f topology.Flavor, threads []processlist.Thread) (running []processlist.Thread) {
 	for _, t := range threads {
-		if t.Statement != "" && t.User != "system user" {
+		if t.Statement != "" && !t.Replicates(f) {
 			t.Statement = fromVerb(t.Statement)
 			running = append(running, t)
 		}

@@ -1,10 +1,13 @@
 package workload
 
-import "github.com/lockstep-ha/lockstep/topology"
+import (
+	"github.com/lockstep-ha/lockstep/internal/dialect/mysql"
+	"github.com/lockstep-ha/lockstep/topology"
+)
 
 // anyClient yields a row if a client is connected.
 const anyClient = "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND NOT LIKE 'Binlog Dump%'" +
-	" AND USER NOT IN ('system user','event_scheduler'," + ownAccount + ") LIMIT 1"
+	" AND USER NOT IN ('event_scheduler'," + ownAccount + ") AND NOT " + mysql.Replicates + " LIMIT 1"
 
 // Inspect looks for backups, schema changes and long writes on the primary, which ask queries. What the server does not show at
 // once, or not to this account, counts as absent. An automatic switchover does not ask for the names of programs.

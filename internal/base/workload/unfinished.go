@@ -68,12 +68,12 @@ func (u Unfinished) String() string {
 // allClients lists the connections of all but some accounts. A dialect's lists are for killing, and leave out a connection that
 // waits for its acknowledgement, as a job with a lock does after each of its steps.
 func allClients(except []string) string {
-	users := []string{"'system user'", "'event_scheduler'", "'unauthenticated user'", ownAccount}
+	users := []string{"'event_scheduler'", "'unauthenticated user'", ownAccount}
 	for _, user := range except {
 		users = append(users, sqlquote.String(user))
 	}
 	return "SELECT ID, USER, HOST, STATE, LEFT(INFO,1024) AS head FROM information_schema.PROCESSLIST" +
-		" WHERE USER NOT IN (" + strings.Join(users, ",") + ")" +
+		" WHERE USER NOT IN (" + strings.Join(users, ",") + ") AND NOT " + mysql.Replicates +
 		" AND COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND NOT IN ('Slave_IO','Slave_SQL','Slave_worker','Daemon','Killed')"
 }
 

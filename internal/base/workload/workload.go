@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/dialect/mysql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -76,7 +77,7 @@ func RunningStatement(f topology.Flavor) string {
 		ms = "GREATEST(TIME,0)*1000"
 	}
 	return "SELECT ID, USER, HOST, STATE, " + ms + " AS ms, LEFT(INFO,1024) AS head FROM information_schema.PROCESSLIST" +
-		" WHERE INFO IS NOT NULL AND USER NOT IN ('system user',SUBSTRING_INDEX(USER(),'@',1))"
+		" WHERE INFO IS NOT NULL AND USER<>" + ownAccount + " AND NOT " + mysql.Replicates
 }
 
 // Clients reads lists of connections, and drops duplicates.

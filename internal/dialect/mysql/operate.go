@@ -93,7 +93,7 @@ func (d Dialect) StopApplying(name string) string {
 // EndApplying ends the SQL thread of a server that has one only, where it waits for the rest of a transaction:
 // with several workers STOP REPLICA waits for that too, for a minute.
 func (Dialect) EndApplying() []string {
-	return mariadb.EndThread("USER='system user' AND STATE LIKE '%has read all relay log%'")
+	return mariadb.EndThread(readAll)
 }
 
 // DropPart rolls back what a replica has of a transaction whose rest cannot come, and throws its relay log
@@ -143,7 +143,8 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 	if s.Delay > 0 {
 		position += fmt.Sprintf(", %s_DELAY=%d", p, s.Delay)
 	}
-	position += sourcetls.Options(s.TLSOptions, p)
+	checks, after := d.restrict(s.Checks, change, s.Connection)
+	position += sourcetls.Options(s.TLSOptions, p) + checks
 	account := func(password string) string {
 		if s.User == "" {
 			return ""
@@ -154,7 +155,7 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%d%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, "+
 			"%s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
 			change, p, sqlquote.String(host), p, port, account(password),
-			p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection))
+			p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection)) + after
 	}
 	return text(s.Password), text(mariadb.Masked), nil
 }
@@ -246,12 +247,12 @@ func (d Dialect) SemiSyncLike(s topology.SemiSync) []string {
 // acknowledgement are left out: one of the latter that is killed may commit its row
 // on this server only.
 func (Dialect) ClientSessions(except []string) string {
-	users := []string{"'system user'", "'event_scheduler'", "'unauthenticated user'", "SUBSTRING_INDEX(USER(),'@',1)"}
+	users := []string{"'event_scheduler'", "'unauthenticated user'", "SUBSTRING_INDEX(USER(),'@',1)"}
 	for _, u := range except {
 		users = append(users, sqlquote.String(u))
 	}
 	return "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST WHERE ID<>CONNECTION_ID()" +
-		" AND USER NOT IN (" + strings.Join(users, ",") + ")" +
+		" AND USER NOT IN (" + strings.Join(users, ",") + ") AND NOT " + Replicates +
 		" AND COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND NOT IN ('Daemon','Killed')" +
 		" AND COALESCE(STATE,'') NOT LIKE '%semi-sync%'"
 }
@@ -273,10 +274,11 @@ func (d Dialect) OpenTransactions(except []string) string {
 // ApplierBlockers lists those of the ClientSessions for whose locks a thread that applies may wait. It
 // needs SELECT on LockTable and LockWaitTable.
 func (d Dialect) ApplierBlockers(except []string) string {
-	return d.ClientSessions(except) + " AND (PS_THREAD_ID(ID) IN (SELECT BLOCKING_THREAD_ID FROM " + LockWaitTable + " WHERE REQUESTING_THREAD_ID IN (SELECT PS_THREAD_ID(ID) FROM information_schema.PROCESSLIST WHERE USER='system user'))" +
+	return d.ClientSessions(except) + " AND (PS_THREAD_ID(ID) IN (SELECT BLOCKING_THREAD_ID FROM " + LockWaitTable +
+		" WHERE REQUESTING_THREAD_ID IN (" + ReplicationThreads + "))" +
 		" OR PS_THREAD_ID(ID) IN (SELECT held.OWNER_THREAD_ID FROM " + LockTable + " held JOIN " + LockTable + " wanted ON held.LOCK_STATUS='GRANTED' AND wanted.LOCK_STATUS='PENDING'" +
 		" AND held.OBJECT_TYPE=wanted.OBJECT_TYPE AND held.OBJECT_SCHEMA<=>wanted.OBJECT_SCHEMA AND held.OBJECT_NAME<=>wanted.OBJECT_NAME" +
-		" WHERE wanted.OWNER_THREAD_ID IN (SELECT PS_THREAD_ID(ID) FROM information_schema.PROCESSLIST WHERE USER='system user'))) ORDER BY TIME DESC"
+		" WHERE wanted.OWNER_THREAD_ID IN (" + ReplicationThreads + "))) ORDER BY TIME DESC"
 }
 
 // BlockCommits is nil: super_read_only has blocked them, and waited for those that

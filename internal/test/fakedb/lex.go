@@ -40,6 +40,9 @@ func split(text string) []part {
 			i++
 		case strings.HasPrefix(text[i:], "/*M! "): // MariaDB executes such a comment
 			i += len("/*M! ")
+		case strings.HasPrefix(text[i:], "/*!8"): // and skips one for MySQL 8
+			comment, _, _ := strings.Cut(text[i:], "*/")
+			i += len(comment)
 		case strings.HasPrefix(text[i:], "*/"):
 			i += len("*/")
 		case c == ';':

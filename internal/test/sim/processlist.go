@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-ha/lockstep/internal/dialect/mysql"
 )
 
 // command is the column COMMAND of the process list.
@@ -43,7 +45,7 @@ func (s *server) processes(sql string) [][]string {
 	switch d := s.c.dialect(); {
 	case holdsLock, sql == d.ClientSessions(nil), sql == d.ApplierBlockers(nil) && waitsFor(0):
 		return [][]string{{uintText(s.backup.id), s.backup.user, s.backup.owner}}
-	case strings.Contains(sql, "USER='system user' AND TIME>=") && waitsFor(3*time.Second):
+	case strings.Contains(sql, "AND "+mysql.Replicates+" AND TIME>=") && waitsFor(3*time.Second):
 		return [][]string{{"0", "system user", ""}}
 	}
 	return nil

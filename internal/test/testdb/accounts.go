@@ -25,6 +25,7 @@ var (
 		"SHOW VIEW ON *.*",
 		"SELECT ON performance_schema.metadata_locks",
 		"SELECT ON performance_schema.data_lock_waits",
+		"SELECT ON performance_schema.replication_applier_configuration",
 		"SELECT ON mysql.user",
 		"SELECT ON mysql.role_edges",
 		"CREATE, SELECT, INSERT, UPDATE ON lockstep.*",

@@ -34,8 +34,8 @@ func committedQuery(flavor topology.Flavor) string {
 
 // session is a row of the process list.
 type session struct {
-	ID                         uint64
-	User, Command, State, Info string
+	ID                               uint64
+	User, Host, Command, State, Info string
 }
 
 // sessionsAfter lists the sessions, in the same round trip as some statements.
@@ -48,17 +48,23 @@ func sessionsAfter(c *wire.Conn, statements ...string) ([]session, error) {
 }
 
 func parseSessions(result *mysql.Result) []session {
-	const id, user, command, state, info = 0, 1, 4, 6, 7
+	const id, user, host, command, state, info = 0, 1, 2, 4, 6, 7
 	list := make([]session, len(result.Values))
 	for i, row := range result.Values {
 		text := func(column int) string { return string(row[column].AsString()) }
-		list[i] = session{row[id].AsUint64(), text(user), text(command), text(state), text(info)}
+		list[i] = session{row[id].AsUint64(), text(user), text(host), text(command), text(state), text(info)}
 	}
 	return list
 }
 
-func (s session) internal() bool {
-	return s.User == "system user" || s.User == "event_scheduler" || s.Command == "Daemon"
+// internal looks for appliers under an account only where there is a channel: a client that passed for one could be told of success.
+func (s session) internal(server *topology.Server) bool {
+	flavor := server.Flavor
+	if len(server.Replication) == 0 {
+		flavor = topology.FlavorUnknown
+	}
+	thread := processlist.Thread{User: s.User, Host: s.Host, Command: s.Command, State: s.State, Statement: s.Info}
+	return thread.Replicates(flavor) || s.User == "event_scheduler" || s.Command == "Daemon"
 }
 
 // logsIn also checks the command, because MariaDB shows the same user for a routine with an anonymous definer.

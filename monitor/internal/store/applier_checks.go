@@ -1,0 +1,20 @@
+package store
+
+import (
+	"maps"
+
+	"github.com/lockstep-ha/lockstep/internal/base/attach"
+	"github.com/lockstep-ha/lockstep/topology"
+)
+
+// ApplierChecks returns the options for new channels.
+func (r *PrimaryRow) ApplierChecks(servers []topology.Server) attach.Checks {
+	return r.checks.Observe(servers)
+}
+
+// recordChecks stores a change at once, because the next monitor may find no channel that shows the options.
+func (r *PrimaryRow) recordChecks(servers []topology.Server) {
+	if r.checks = r.checks.Observe(servers); !maps.Equal(r.checks, r.value.Checks) {
+		r.save()
+	}
+}
