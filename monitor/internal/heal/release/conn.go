@@ -82,6 +82,15 @@ func (s session) commits() bool {
 	return explicit || s.State == "Commit" || s.State == "waiting for handler commit" || s.waitsForAcknowledgement()
 }
 
+var readLockStatement = regexp.MustCompile(`(?is)^\s*(/\*.*?\*/\s*)*FLUSH\b.*\bREAD\s+LOCK\b`)
+
+func (s session) requestsReadLock() bool { return readLockStatement.MatchString(s.Info) }
+
+// waitsForOtherRequest is true on MariaDB, which handles one request for the read lock at a time. The later ones hold up no write.
+func (s session) waitsForOtherRequest() bool {
+	return s.State == "Waiting while replication worker thread pool is busy"
+}
+
 func (s session) queuesForReadLock() bool {
 	return slices.Contains([]string{
 		"Waiting for backup lock", "Waiting for global read lock", "Waiting for commit lock", "Waiting for table flush",

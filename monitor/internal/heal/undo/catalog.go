@@ -86,8 +86,14 @@ func (s *session) queueDefinition(name tableName) *table {
 	return t
 }
 
+// queueAccessCheck passes a table that cannot be opened yet. After a backup's FLUSH TABLES, that lasts until the stuck commits have
+// ended, even if the backup has gone. The server has checked the table's privileges by then, and the check is repeated before the undo.
 func (s *session) queueAccessCheck(t *table) {
-	s.queue("SELECT "+t.selectList()+" FROM "+t.name.String()+" LIMIT 0", func(_ [][]string, err error) error {
+	query := "SELECT /*+ SET_VAR(lock_wait_timeout=1) */ " + t.selectList() + " FROM " + t.name.String() + " LIMIT 0"
+	s.queue(query, func(_ [][]string, err error) error {
+		if wire.HasCode(err, sqlcode.LockWaitTimeout) {
+			return nil
+		}
 		if wire.HasCode(err, sqlcode.TableAccessDenied, sqlcode.ColumnAccessDenied) {
 			return refuse(Privilege, "the monitor's account needs the SELECT privilege for %s", t.name)
 		}

@@ -36,7 +36,7 @@ func TestCases(t *testing.T) {
 			"undoes": undoes, "mismatch": mismatchChangesNothing, "one transaction": oneTransaction, "server": unfitServer,
 			"damaged": damagedFile, "size": sizeLimits, "compare": compareFindsDifferences, "busy primary": compareWithBusyPrimary,
 			"many rows": manyRows, "generated from the time zone": generatedFromTimeZone, "auto_increment": autoIncrement,
-			"replication filters": replicationFilters, "end of the log": endOfTheLog,
+			"replication filters": replicationFilters, "end of the log": endOfTheLog, "locked table": lockedTable,
 			"without a key": withoutKey, "large without a key": largeTableWithoutKey, "record": recordHasOnlyKeys,
 		} {
 			r.run(name, test)
@@ -256,6 +256,25 @@ func oneTransaction(r *rig) {
 	var mismatch *Mismatch
 	require.ErrorAs(suite.Safety(r), r.prepare().Apply(r.ctx(), r.login(r.former)), &mismatch, "a second monitor starts again")
 	require.Equal(suite.Safety(r), original, r.dump(r.former))
+}
+
+// A backup's FLUSH TABLES keeps a table from being opened in the same way, until the stuck commits have ended.
+func lockedTable(r *rig) {
+	r.create(statements(plain)...)
+	defer r.rejoin()
+	r.exec(r.former, "DELETE FROM o")
+	file := r.save()
+	r.former.MustExec(r, "SET GLOBAL read_only=0")
+	locker, err := r.former.Root().Conn(r.ctx())
+	require.NoError(r, err)
+	defer func() {
+		_, _ = locker.ExecContext(r.ctx(), "UNLOCK TABLES")
+		_ = locker.Close()
+	}()
+	_, err = locker.ExecContext(r.ctx(), "LOCK TABLES d.o WRITE")
+	require.NoError(r, err)
+	_, err = Prepare(r.ctx(), r.login(r.former), file)
+	require.NoError(r, err)
 }
 
 func unfitServer(r *rig) {
