@@ -49,17 +49,38 @@ func (sl *serverList) change(ctx context.Context, x *executor.Executor) (again t
 		Whole: func(server string) bool {
 			return sl.Store.State().Rebuilds[server].Flashback.Stage == planning.StageFailed
 		},
-		Admit: func(added members.Member) bool {
-			if added.Witness && !sl.admitWitness(s, added.Name) {
-				return false
-			}
-			if !added.Witness && sl.Store.State().Overrides[added.Name] != (store.Override{}) {
-				sl.Store.Overrides.Set(added.Name, store.Override{})
-			}
-			sl.Store.Removed.Readmit(added.Name, added.Address)
-			return true
-		},
+		Admit: func(added members.Member, drained bool) bool { return sl.admit(s, added, drained) },
+		Drain: func(server string) bool { return sl.drain(s, server) },
 	})
+}
+
+// admit replaces the settings of a former member with the name of a new one, and reports whether the new one may be listed.
+func (sl *serverList) admit(s *snapshot.Snapshot, added members.Member, drained bool) bool {
+	if added.Witness && !sl.admitWitness(s, added.Name) {
+		return false
+	}
+	former := sl.Store.State().Overrides[added.Name]
+	if drained {
+		former.Drain, former.DrainExpected = nil, false
+	}
+	if !added.Witness && former != (store.Override{}) {
+		sl.Store.Overrides.Set(added.Name, store.Override{})
+	}
+	if drained && !sl.drain(s, added.Name) {
+		return false
+	}
+	sl.Store.Removed.Readmit(added.Name, added.Address)
+	return true
+}
+
+// drain gives a server an expected drain, and reports whether that is stored. It is a run-time setting and no part of the server
+// list, so that earlier releases and routers without a monitor keep their readers away too.
+func (sl *serverList) drain(s *snapshot.Snapshot, name string) bool {
+	if o := sl.Store.State().Overrides[name]; !o.DrainExpected {
+		o.Drain, o.DrainExpected = new(true), true
+		sl.Store.Overrides.Set(name, o)
+	}
+	return sl.Store.Unwritten(s, "") == ""
 }
 
 // attach makes an added server a replica. lockstepctl has just found a server that it seeds to have no tables, so

@@ -28,7 +28,8 @@ func serverAddCommand(a *app) *cobra.Command {
 		Long: "Check a server and set it up as prepare would, and add it to all monitors without a vote. An empty\n" +
 			"server gets a copy of the data (docs/operate/rebuild.md); any other must be a replica already, or able to\n" +
 			"rejoin. It gets its vote when it has caught up. It is safe to interrupt and repeat.\n\n" +
-			"PROGRAM installs the drop-in of a new server and restarts it, as with prepare.\n\n" +
+			"PROGRAM installs the drop-in of a new server and restarts it, as with prepare. It is not run for a\n" +
+			"server that has a replication channel already.\n\n" +
 			"If NAME is a member at another address, all monitors move to the new address. If NAME is a member\n" +
 			"that was reinstalled and is empty, it is set up again.",
 		Example: "  lockstepctl server add db4 --address db4.example.com:3306 --config lockstep.toml -u admin -p",
@@ -40,6 +41,7 @@ func serverAddCommand(a *app) *cobra.Command {
 	flags.StringVar(&f.member.Promotion, "promotion", config.PromotionNeutral, "its promotion rule: prefer, neutral or must_not")
 	flags.BoolVar(&f.member.Witness, "witness", false, "it stays empty, and only votes")
 	flags.BoolVar(&f.noVote, "no-vote", false, "give it no vote")
+	flags.BoolVar(&f.member.Drain, "drain", false, "give it no readers, without a warning in status, until lockstepctl drain clear")
 	flags.StringSliceVar(&f.prepare.AccountHosts, "account-host", []string{"%"}, "host patterns of new accounts; must cover all monitors and servers")
 	flags.StringVar(&f.prepare.dropIns, "drop-ins", "", "also write its drop-in to `DIR`/lockstep-NAME.cnf")
 	f.prepare.login.addAccount(cmd, "administrator's account on the new server (default: the monitor's account, then that of ~/.my.cnf)")

@@ -46,6 +46,8 @@ const (
 	Seed   Action = "seed"
 	// AddWitness is Add for a witness. An earlier release, which would make it a replica, refuses the unknown action.
 	AddWitness Action = "add_witness"
+	// AddDrained is Add for a replica that gets no readers. If the server is a member, it only sets that drain.
+	AddDrained Action = "add_drained"
 	// ChooseDonor asks which member lockstepctl should copy to a server before it adds that. It changes nothing.
 	ChooseDonor Action = "choose_donor"
 	// Move gives a member other addresses.

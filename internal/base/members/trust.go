@@ -207,7 +207,7 @@ func (r Reader) refusal(f Found) string {
 	case !id.wrote(f.request):
 		return "the request is for " + f.request.String()
 	}
-	if err := asked.Server.Check(); (asked.Action == Add || asked.Action == Move) && err != nil {
+	if err := asked.Server.Check(); slices.Contains([]Action{Add, AddWitness, AddDrained, Move}, asked.Action) && err != nil {
 		return "the server is invalid: " + err.Error()
 	}
 	return ""

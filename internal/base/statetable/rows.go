@@ -77,6 +77,8 @@ type Override struct {
 	Terms Terms `json:"maintenance_terms,omitzero"`
 	// ForWitness is true if Maintenance is set only so that earlier releases leave a witness alone.
 	ForWitness bool `json:"for_witness,omitempty"`
+	// DrainExpected is true if Drain is meant to last, like a drain in the configuration. Earlier releases see an ordinary drain.
+	DrainExpected bool `json:"drain_expected,omitempty"`
 }
 
 // OperatorsMaintenance reports whether an operator has put the server into maintenance.

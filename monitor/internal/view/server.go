@@ -14,7 +14,7 @@ type ServerView struct {
 	// State are the labels.
 	State []string `json:"state"`
 	// Expected are the labels of State that need no attention: Lagging while the lag is within DelayMS plus the lag limit,
-	// and Drained if the configuration drains the replica.
+	// and Drained if the configuration or lockstepctl server add --drain drains the replica.
 	Expected []string `json:"expected,omitempty"`
 	// DelayMS is the sum of the replication delays between the primary and the server.
 	DelayMS int64 `json:"delay_ms,omitempty"`

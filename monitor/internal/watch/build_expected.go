@@ -20,7 +20,8 @@ func (b *Builder) addExpected(v *view.ServerView, s *snapshot.Snapshot, i, prima
 		v.Expected = append(v.Expected, topology.LabelLagging)
 	}
 	usable := v.Unfit == "" && view.FactsOfServer(v).Barred.Code == ""
-	if usable && b.Servers[i].Drain && slices.Contains(v.State, topology.LabelDrained) {
+	drained := usable && slices.Contains(v.State, topology.LabelDrained)
+	if drained && (b.Servers[i].Drain || b.Store.State().Overrides[v.Name].DrainExpected) {
 		v.Expected = append(v.Expected, topology.LabelDrained)
 	}
 }

@@ -22,6 +22,8 @@ type addition struct {
 	installer Installer
 	// member is the entry that the server is to have. was is the one that it has, and is zero for a new server.
 	member, was members.Member
+	// drain is that of the Candidate.
+	drain bool
 
 	// attach is the request that makes the server a replica, or empty if it needs none.
 	attach members.Action
@@ -44,6 +46,7 @@ type addStep func(*addition, context.Context) error
 
 var (
 	replicaSteps = []addStep{
+		(*addition).drainMember,
 		(*addition).endIfReplicating,
 		(*addition).begin,
 		(*addition).endIfNoSourceIsNeeded,
@@ -66,6 +69,7 @@ var (
 		finish(func(m members.Member) string { return m.Name + " is a witness" }),
 	}
 	moveSteps = []addStep{
+		(*addition).drainMember,
 		(*addition).begin,
 		(*addition).identifyMoved,
 		(*addition).previewMove,
@@ -91,11 +95,14 @@ func (c *Client) Add(ctx context.Context, server Candidate, in Installer, o Opti
 	case member.Witness:
 		steps = witnessSteps
 	}
-	a := &addition{change: &change{Client: c, Options: o}, installer: in, member: member, was: was}
+	a := &addition{change: &change{Client: c, Options: o}, installer: in, member: member, was: was, drain: server.Drain}
 	for _, step := range steps {
 		if err = step(a, ctx); err != nil || a.outcome != nil {
 			break
 		}
+	}
+	if err == nil && a.drain {
+		a.mentionDrain()
 	}
 	return a.outcome, err
 }

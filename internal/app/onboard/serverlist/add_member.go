@@ -11,6 +11,8 @@ import (
 // Candidate is a server as the command line of server add describes it.
 type Candidate struct {
 	members.Member
+	// Drain keeps readers away from the server until an operator ends that.
+	Drain bool
 	// Given says which settings the operator has named. A known server keeps the others.
 	Given struct{ Site, Promotion, Witness, PrivateAddress bool }
 }
@@ -19,6 +21,9 @@ type Candidate struct {
 func (c *Candidate) CheckRole() error {
 	if !c.Witness {
 		return nil
+	}
+	if c.Drain {
+		return cmderr.Usagef("a witness gets no readers anyway; leave out --drain")
 	}
 	if c.Votes == 0 || c.Given.Promotion && c.Promotion != config.PromotionMustNot {
 		return cmderr.Usagef("a witness only votes, and is never promoted; leave out --no-vote and --promotion")

@@ -106,7 +106,7 @@ func (a *addition) previewReplica(context.Context) error {
 func (a *addition) listReplica(ctx context.Context) error {
 	name := a.member.Name
 	voter := slices.Contains(a.List.Value.Voters(), name) // the set-up has removed a member that was reinstalled
-	if err := a.request(ctx, members.Request{Action: members.Add, Server: a.member}); err != nil {
+	if err := a.request(ctx, members.Request{Action: a.addAction(), Server: a.member}); err != nil {
 		return err
 	}
 	if m, _ := a.List.Value.Find(name); a.attach != members.Seed && (voter || !m.Added && m.State == "") {
