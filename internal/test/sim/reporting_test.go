@@ -33,7 +33,9 @@ func TestReportingReplicaIsDrainedFromTheStart(t *testing.T) {
 		}
 	}
 	drained := func(s monitor.ServerView) bool { return slices.Contains(s.State, topology.LabelDrained) }
-	expected := func(s monitor.ServerView) bool { return drained(s) && slices.Contains(s.Expected, topology.LabelDrained) }
+	expected := func(s monitor.ServerView) bool {
+		return drained(s) && slices.Contains(s.Expected, topology.LabelDrained)
+	}
 	setDrain := func(value string) {
 		t.Helper()
 		require.Empty(t, c.ask(monitor.Command{Action: monitor.ActDrain, Server: "s4", Value: value}))
