@@ -194,7 +194,7 @@ func writeHealthy(p *page, v monitor.View, e explanation) {
 	}
 	writePower(p, risks)
 	for _, note := range e.Notes {
-		if note == directNote || strings.HasPrefix(note, problems.SparesLostText) {
+		if note == directNote || strings.HasPrefix(note, problems.SparesLostText) || strings.HasPrefix(note, problems.WritableStartText) {
 			p.prose(sentence("Note: %s", note))
 		}
 	}

@@ -3,10 +3,12 @@ package backend
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/internal/dialect/mariadb"
+	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -22,7 +24,18 @@ func (p *prober) fence() string {
 	p.mu.Lock()
 	d := dialect.Of(p.server)
 	p.mu.Unlock()
-	return locks.TakeStatement(p.names, p.f.cfg.Timing.WaitTimeout) + ";" + d.FenceIfHeld(p.f.cfg.Timing.FenceWait())
+	return locks.TakeStatement(p.names, p.f.cfg.Timing.WaitTimeout) + ";SELECT @@global.read_only AS " + foundColumn + ";" +
+		d.FenceIfHeld(p.f.cfg.Timing.FenceWait())
+}
+
+// foundColumn is read_only before the fence. Reading it in the same request costs no round trip.
+const foundColumn = "found_read_only"
+
+// foundWritable reads the answer to the fence.
+func foundWritable(tables []sqlrows.Table) bool {
+	return slices.ContainsFunc(tables, func(t sqlrows.Table) bool {
+		return len(t.Rows) > 0 && mariadb.ReadOnly(t.Row(0).String(foundColumn)) == topology.No
+	})
 }
 
 // retryFence repeats a refused fence in the dialect of the new session: the server may have been upgraded, or never

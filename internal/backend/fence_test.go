@@ -75,3 +75,20 @@ func TestUnusableSettingsOfMariaDB12(t *testing.T) {
 	f.cfg.Operates = true
 	require.Subset(t, faultCodes(t, f), []string{"binlog_storage_engine", "read_only_no_admin"})
 }
+
+func TestFenceShowsWhetherTheServerWasWritable(t *testing.T) {
+	for _, readOnly := range []bool{false, true} {
+		s := fakedb.New(t, fakedb.Options{Engine: execFunc(func(sql string) error {
+			if !strings.Contains(sql, "SET GLOBAL") {
+				return &mysql.MySQLError{Number: 1064}
+			}
+			return nil
+		})})
+		s.SetReadOnly(readOnly)
+		f, _ := fleetOf(t, s)
+		f.Fence([]string{"s1"}, boottime.Now()+time.Hour)
+		servers, _ := f.Observe(t.Context())
+		require.True(t, servers[0].Up(), servers[0].Detail)
+		require.Equal(t, !readOnly, servers[0].FoundWritable)
+	}
+}

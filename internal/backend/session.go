@@ -59,6 +59,8 @@ type session struct {
 	account string
 	// fenceErr is why the server refused the fence that the session began with.
 	fenceErr error
+	// foundWritable is true if the server was writable before that fence.
+	foundWritable bool
 	// stamp precedes the guard of an Execute if the last Verify has reused an earlier check.
 	stamp string
 	// space is what the last probe has found.
@@ -97,7 +99,8 @@ func openSession(ctx context.Context, srv Server, w time.Duration, first string)
 	// would keep a session to which its own wait_timeout of hours applies.
 	if first != "" {
 		s.net.linger(0)
-		if _, s.fenceErr = s.Query(ctx, first); s.fenceErr != nil && Code(s.fenceErr) == 0 {
+		tables, refusal := s.Query(ctx, first)
+		if s.foundWritable, s.fenceErr = foundWritable(tables), refusal; s.fenceErr != nil && Code(s.fenceErr) == 0 {
 			s.close()
 			err = fmt.Errorf("fence: %w", s.fenceErr)
 			if id, known := s.net.greetedAs(); known {

@@ -47,6 +47,9 @@ type Report struct {
 // PausedText is shown while an operator has paused automatic operations.
 const PausedText = "automatic operations are paused"
 
+// WritableStartText begins the note about a server that a monitor has seen start writable.
+const WritableStartText = "a server has started without read_only: "
+
 // CodeLastMonitor is the fault of a cluster that has lost its spare monitors. SparesLostText begins that fault, and the note before it.
 const (
 	CodeLastMonitor = "last_monitor"

@@ -28,7 +28,9 @@ type session struct {
 	idle   time.Duration // wait_timeout
 	expiry *alarm
 	got    bool // @lockstep_got
-	kill   int  // @lockstep_kill
+	// foundWritable is true if the server was writable before the session's fence.
+	foundWritable bool
+	kill          int // @lockstep_kill
 	// waitingQuery is @lockstep_waiting, and waitingGroup the size of its commit group.
 	waitingQuery, waitingGroup int
 	onEnd                      func(why string)
