@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/locks"
 )
@@ -24,6 +25,8 @@ import (
 //	CONFIG_c       the claim of a follower
 //	CONFIG_nN      bit N of the claim's nonce. Bit 0 is always set, and is written last
 //	CONFIG_gNONCE  the leader's grant
+//
+// presence.CandidateLock keeps a monitor from taking the connection for that of a pool.
 
 const (
 	slotCount = 8
@@ -89,7 +92,7 @@ func (x exchange) statements() string {
 }
 
 func (x exchange) writes() []string {
-	calls := []string{takeOnce(x.ofSelf("p", "")), x.slotWrite()}
+	calls := []string{takeOnce(x.ofSelf("p", "")), takeOnce(presence.CandidateLock), x.slotWrite()}
 	switch leading := x.ofSelf("l", ""); {
 	case !x.own.leads:
 		calls = append(calls, "RELEASE_LOCK("+leading+")")

@@ -31,6 +31,7 @@
 //     privileges, it also logs in briefly every 5 s.
 //   - A switchover can kill the candidates' connections to the old primary. With fewer than three
 //     servers, list their account in keep_connections so that the leader keeps its majority.
+//     The step that kills the idle connections of pools spares the candidates.
 //   - Server requirements are the monitor's: Galera and Group Replication members are refused.
 package leader
 

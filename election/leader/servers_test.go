@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/election/leader"
+	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 	"github.com/lockstep-ha/lockstep/locks"
@@ -59,6 +60,10 @@ func TestOnRealServers(t *testing.T) {
 	}
 	b, _ := start(name, "secret", election.MajorityOfAll)
 	await(b, false, "3 held by others")
+	require.Eventually(t, func() bool { // a monitor spares leaders and followers, even if their account is that of a pool
+		n, err := c.Servers[0].QueryString(t.Context(), "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE "+presence.IsCandidate)
+		return err == nil && n == "3"
+	}, time.Minute, 10*time.Millisecond)
 	require.NoError(t, c.Servers[0].Kill())
 	await(a, true, "2 running")
 	stopA()

@@ -40,6 +40,8 @@ type Cluster struct {
 	Replaced []string
 	// Deposed are the servers that a failover has replaced, and that have not rejoined.
 	Deposed []string
+	// Survivor is the server that the last failover has replaced, if it has not restarted since.
+	Survivor string
 	// Relocated are intended even if one of the two servers is a former primary.
 	Relocated []Placement
 	// Lingering are the former connections of this monitor that still hold locks, by

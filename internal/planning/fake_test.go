@@ -178,6 +178,8 @@ func (f *fake) run(c Call) Answer {
 		return Answer{Known: true, Tables: text(rows...)}
 	case strings.HasPrefix(c.SQL, workload.RunningStatement(s.Flavor)):
 		return Answer{Known: true, Tables: text(append([][]string{{"ID", "USER", "HOST", "STATE", "ms", "head"}}, f.running...)...)}
+	case c.SQL == workload.PooledQuery(nil): // the fake pooled has such clients
+		return Answer{Known: true, Tables: text([]string{"ID"})}
 	case strings.Contains(c.SQL, "PROCESSLIST"):
 		rows := [][]string{{"ID", "USER", "HOST"}}
 		list := f.sessions[c.Server]
@@ -324,6 +326,8 @@ func brief(sql string) string {
 		return "BACKUP STAGE END"
 	case sql == workload.RunningStatement(topology.MariaDB):
 		return "running?"
+	case sql == workload.PooledQuery(nil):
+		return "pools?"
 	case strings.Contains(sql, "USER_PRIVILEGES"):
 		return "privileged?"
 	case strings.Contains(sql, "PROCESSLIST"):

@@ -275,7 +275,7 @@ func TestConnectionsOfMonitorsAreKept(t *testing.T) {
 		run := f.start(policy(func(p *operation.Policy) { p.KeepConnections = []string{"backup"} }), Request{Kind: kind})
 		f.drive(run, nil)
 		require.Equal(t, operation.Done, run.Record.Outcome)
-		i := slices.IndexFunc(f.batches, func(b []Call) bool { return strings.Contains(b[0].SQL, "PROCESSLIST") })
+		i := slices.IndexFunc(f.batches, func(b []Call) bool { return strings.HasPrefix(b[0].SQL, "SELECT ID, USER, HOST FROM") })
 		require.Contains(t, f.batches[i][0].SQL, "'backup'")
 		require.True(t, f.batches[i][0].Reads)
 		require.Equal(t, kind == operation.Switchover, strings.Contains(f.batches[i][0].SQL, "USER_PRIVILEGES"),

@@ -50,6 +50,8 @@ type Plan struct {
 	Replicated topology.LogPosition
 	// intent is what a monitor stores before the promotion; the zero value for a plan without one.
 	intent reconcile.Intent
+	// last is the step endPools, or empty. It runs after all other lanes, so that it delays none of them.
+	last []Step
 	// forced is what the Request said.
 	forced bool
 	// diverged is true for a rebuild that was forced although only its target has some transactions, and the primary refuses it for them.

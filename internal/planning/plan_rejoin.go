@@ -81,7 +81,8 @@ func PlanRejoin(c Cluster, p operation.Policy, r Request, h History) (Plan, erro
 		reason = "an interrupted operation has left " + j.s.Name + " with another source"
 	}
 	steps := slices.Concat(j.stopWrites(), c.giveAloneRow(j.s.Name), follow)
-	return Plan{Kind: operation.Rejoin, To: j.s.Name, Reason: reason, Overrides: k.overrides, Steps: steps}, nil
+	last := c.endPoolsAtRejoin(j.s)
+	return Plan{Kind: operation.Rejoin, To: j.s.Name, Reason: reason, Overrides: k.overrides, Steps: steps, last: last}, nil
 }
 
 // newRejoin finds the two servers. ok is false after a refusal that leaves nothing to check.

@@ -60,6 +60,7 @@ type Run struct {
 	undo     undoLog
 	repoints repoints
 	sessions sessionKiller
+	pools    pools
 	events   eventMover
 	applier  applier
 	release  acknowledgerRelease
@@ -108,6 +109,7 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	if to, ok := c.server(r.Plan.To); ok && !r.boot.Known() && to.Up() {
 		r.boot = evidence.BootOf(&to)
 	}
+	r.listOldConnections(ctx, c, s)
 	if !r.Plan.Revokes { // a revocation stores its intent while it waits for the IO threads to stop
 		r.declare(ctx, c, s)
 	}
@@ -142,20 +144,29 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 	}
 	again := r.advanceFollowUps(ctx, c, s)
 	if again == 0 && !r.Ended() {
-		if pause := r.awaitSearch(s); pause > 0 {
-			return pause
-		}
-		if r.outbox.Waiting() { // the end would withdraw a statement whose answer no step waits for
-			return asyncPatience / 5
-		}
-		detail := ""
-		if r.promoted {
-			detail = r.closingWords(c)
-		}
-		r.Record.CommitsHang = detail != ""
-		r.end(s, operation.Done, detail)
+		return r.conclude(c, s)
 	}
 	return again
+}
+
+// conclude ends a run whose lanes have finished, or returns after what time to call Advance again.
+func (r *Run) conclude(c Cluster, s Servers) time.Duration {
+	if pause := r.awaitSearch(s); pause > 0 {
+		return pause
+	}
+	if r.outbox.Waiting() { // the end would withdraw a statement whose answer no step waits for
+		return asyncPatience / 5
+	}
+	if r.beginLast() {
+		return pollPause
+	}
+	detail := ""
+	if r.promoted {
+		detail = r.closingWords(c)
+	}
+	r.Record.CommitsHang = detail != ""
+	r.end(s, operation.Done, detail)
+	return 0
 }
 
 // interruption says why the run must end before its next step, "" if it may go on.

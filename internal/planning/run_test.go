@@ -51,7 +51,7 @@ func TestSwitchoverRuns(t *testing.T) {
 	f, run := switchover(t)
 	f.drive(run, run.Turned)
 	require.Equal(t, []string{
-		"verify", "s1: events?", "verify", "s1: event a DISABLE ON SLAVE",
+		"s1: pools?", "verify", "s1: events?", "verify", "s1: event a DISABLE ON SLAVE",
 		"verify", "s1: " + toReadOnly,
 		"s1: privileged?", "verify", "s1: KILL SOFT CONNECTION 7", "s1: privileged?",
 		"verify", "s1: block commits", "s1: privileged?", "s1: logging?", "verify", promoted,
@@ -426,7 +426,7 @@ func TestCommitsThatDoNotEnd(t *testing.T) {
 		if len(running) == 1 {
 			asked = append(asked, "s1: clients?")
 		}
-		require.Equal(t, slices.Concat([]string{"verify", "s1: events?", "verify", "s1: " + toReadOnly}, asked,
+		require.Equal(t, slices.Concat([]string{"s1: pools?", "verify", "s1: events?", "verify", "s1: " + toReadOnly}, asked,
 			[]string{"verify", "s1: " + toWritable, "verify"}), f.log)
 	}
 }

@@ -13,6 +13,11 @@ func (p Plan) Shown() *operation.Plan {
 		Lossy: p.Lossy, Revokes: p.Revokes,
 	}
 	shown.Steps, shown.Then = shownSteps(p.Steps), mapped(p.Then, shownSteps)
+	if last := shownSteps(p.last); len(last) > 0 && len(p.Then) > 0 {
+		shown.Then = append(shown.Then, last)
+	} else {
+		shown.Steps = append(shown.Steps, last...)
+	}
 	return shown
 }
 
