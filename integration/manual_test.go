@@ -58,19 +58,36 @@ var sandbox = strings.NewReplacer(
 	"db1, db2", "s1, s2", "db1", "s2", "db2", "s1", "db3", "s3",
 	"/etc/lockstep", ".", "-u admin -p", "-u admin --password-file admin.password", "0-1-4711", "$(cat last-good)")
 
-// follow runs a procedure for the production tutorial's hosts, between two headings of a page.
-func (u *tutorial) follow(page, from, to string) {
+// onlyFor matches the first line of a block that is for one flavor.
+var onlyFor = regexp.MustCompile(`\A# (MariaDB|MySQL)\n`)
+
+// procedure returns the blocks for the test's flavor between two headings of a page, with the test's hosts in place of the tutorial's.
+func (u *tutorial) procedure(page, from, to string) (blocks [][]string) {
+	u.t.Helper()
+	for _, b := range section(u.t, page, from, to) {
+		if only := onlyFor.FindStringSubmatch(b[2]); only != nil && only[1] != u.flavor {
+			continue
+		}
+		if b[2] = u.hosts.Replace(b[2]); b[1] == "sh" {
+			b[2] = u.onHosts(b[2])
+		}
+		blocks = append(blocks, b)
+	}
+	return blocks
+}
+
+// onHosts gives a script the stand-ins for ssh, systemctl and the clients.
+func (u *tutorial) onHosts(script string) string {
 	u.t.Helper()
 	hosts, err := filepath.Abs("testdata/hosts.sh")
 	require.NoError(u.t, err)
-	blocks := section(u.t, page, from, to)
-	for _, b := range blocks {
-		b[2] = sandbox.Replace(b[2])
-		if b[1] == "sh" {
-			b[2] = ". '" + hosts + "' || exit\n" + b[2]
-		}
-	}
-	u.followBlocks(page, blocks)
+	return ". '" + hosts + "' || exit\n" + script
+}
+
+// follow runs a procedure for the production tutorial's hosts.
+func (u *tutorial) follow(page, from, to string) {
+	u.t.Helper()
+	u.followBlocks(page, u.procedure(page, from, to))
 }
 
 // followBlocks runs shell blocks. A block whose output is shown is repeated until it prints that output, because a reader is

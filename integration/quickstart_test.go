@@ -27,6 +27,9 @@ type tutorial struct {
 	dir, bin string
 	api      string
 	ports    *strings.Replacer
+	// flavor is "MariaDB" or "MySQL". hosts turns the names of the production tutorial into those of the test.
+	flavor string
+	hosts  *strings.Replacer
 }
 
 func newTutorial(t *testing.T) *tutorial {
@@ -42,7 +45,7 @@ func newTutorial(t *testing.T) *tutorial {
 	first, err := testdb.ReservePorts(5)
 	require.NoError(t, err)
 	port := func(i int) string { return strconv.Itoa(first + i) }
-	u := &tutorial{t: t, dir: t.TempDir(), bin: binaries.Current(t).Dir(), api: testdb.FreeAddr(t)}
+	u := &tutorial{t: t, dir: t.TempDir(), bin: binaries.Current(t).Dir(), api: testdb.FreeAddr(t), flavor: "MariaDB", hosts: sandbox}
 	u.ports = strings.NewReplacer("340$i", "$(("+port(-1)+"+i))", "3401", port(0), "3402", port(1), "3403", port(2),
 		"db1:3306", "127.0.0.1:"+port(0), "-P4006", "-P"+port(3), `:4006"`, ":"+port(3)+`"`, `:4008"`, ":"+port(4)+`"`)
 	t.Cleanup(u.close)

@@ -137,12 +137,20 @@ comparable() {
 	sed -E -e 's/\r//' -e 's/[0-9]{8}T[0-9]{6}[^ ]*/ID/g; s/[0-9:.]{8,}Z/TIME/g' -e 's/\b[0-9.]+(µs|ms|s)\b/SPAN/g' -e 's/[[:space:]]+/ /g; s/ $//' "$1"
 }
 
+# for_flavor PAGE prints a page without the blocks for the other server.
+for_flavor() {
+	local other=MySQL
+	[ "$flavor" = mariadb ] || other=MariaDB
+	sed -e '/^```sh$/{N;' -e "/\\n# $other\$/{" -e ':block' -e 'N;/\n```$/!bblock' -e 'd;};}' "$1"
+}
+
 # follow PAGE COMMAND... gives each sh block of a page to COMMAND, as its last argument. Each line of a text block must be in the
 # output of the block before it.
 follow() {
 	local blocks block missing wrong=
 	blocks=$(mktemp -d "$work/blocks.XXXXXX")
-	awk -v dir="$blocks" '/^```/ { file = /^```(sh|text)$/ ? sprintf("%s/%03d.%s", dir, ++n, substr($0, 4)) : ""; next } file { print >file }' "$1"
+	for_flavor "$1" |
+		awk -v dir="$blocks" '/^```/ { file = /^```(sh|text)$/ ? sprintf("%s/%03d.%s", dir, ++n, substr($0, 4)) : ""; next } file { print >file }'
 	for block in "$blocks"/*; do
 		if [ "${block##*.}" = sh ]; then
 			sed 's/^/$ /' "$block"

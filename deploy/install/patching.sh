@@ -2,7 +2,7 @@
 # Sourced by deployments.sh: a night of automatic patching, which must need nobody.
 
 # blocks PAGE HEADING LANGUAGE prints the code in a section of a page, without its subsections.
-blocks() { sed -n "/^## $2\$/,/^##/p" "$1" | sed -n "/^\`\`\`$3\$/,/^\`\`\`/{/^\`\`\`/!p}"; }
+blocks() { for_flavor "$1" | sed -n "/^## $2\$/,/^##/p" | sed -n "/^\`\`\`$3\$/,/^\`\`\`/{/^\`\`\`/!p}"; }
 
 # start_mail_host starts the tutorial's mail server, which keeps all mails.
 start_mail_host() {
@@ -11,7 +11,7 @@ start_mail_host() {
 		sh -c 'touch /var/mail/all; exec systemd-socket-activate --listen 0.0.0.0:25 --accept --inetd /mail-server' >/dev/null
 }
 
-# backup_script prints the manual's recipe. The manual has none for MySQL.
+# backup_script prints the manual's recipe for MariaDB, and a dump with a global read lock for MySQL.
 backup_script() {
 	if [ "$flavor" = mariadb ]; then
 		blocks docs/operate/backups.md 'Taking a backup' sh

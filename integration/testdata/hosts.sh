@@ -1,15 +1,20 @@
 # shellcheck shell=bash
 # Stands in for the hosts of the production tutorial. A host is the directory of one of the quick start's servers.
 
-# ssh HOST COMMAND... runs the command here, with that server's paths and socket.
+# ssh HOST COMMAND... runs the command here, with that server's paths and socket. It starts another shell, because a subshell would
+# ignore set -e in a list with &&.
 ssh() {
 	local host=$1 script="${*:2}"
+	script=${script//\/var\/lib\/mysql-files/$PWD/$host}
 	script=${script//\/var\/lib\/mysql/$PWD/$host/data}
 	script=${script//\/var\/backups/$PWD/$host}
 	script=${script//\/etc\/mysql\/mariadb.conf.d/$host/conf.d}
-	(eval "$script")
+	script=${script//\/etc\/mysql\/mysql.conf.d/$host/conf.d}
+	host=$host bash -c ". '${BASH_SOURCE[0]}'; $script"
 }
 
+# The MySQL of the tests has no client.
+mysql() { mariadb "$@"; }
 mariadb() { command mariadb --no-defaults -uroot -S "$host/sock" "$@"; }
 mariadb-backup() { command mariadb-backup --no-defaults -S "$PWD/$host/sock" --datadir="$PWD/$host/data" "$@"; }
 mariadb-binlog() { command mariadb-binlog --no-defaults "$@"; }
@@ -33,7 +38,10 @@ systemctl() {
 	for unit in "${@:2}"; do
 		case "$1 $unit" in
 		*' --now') ;;
-		'start mariadb') ./restart "$host" ;;
+		*' --signal=KILL') ;;
+		'start mariadb' | 'start mysql' | 'restart mysql') ./restart "$host" ;;
+		'stop mysql') ./stop "$host" TERM ;;
+		'kill mysql') ./stop "$host" KILL ;;
 		'stop mariadb')
 			[ -e "$host.pid" ] || continue
 			mariadb-admin --no-defaults -uroot -S "$host/sock" shutdown
