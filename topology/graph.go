@@ -126,12 +126,17 @@ func (s *Server) listensAt(host string, port int) (samePort, sameHost bool) {
 		if err != nil || p != strconv.Itoa(port) {
 			continue
 		}
-		if strings.EqualFold(h, host) || s.PeerIP != "" && s.PeerIP == host {
+		if isHost(host, h) || s.PeerIP != "" && isHost(host, s.PeerIP) {
 			return true, true
 		}
 		samePort = true
 	}
 	return samePort, false
+}
+
+// isHost reports whether a channel's host is a server's. The name localhost stands for only two of the loopback addresses.
+func isHost(channel, server string) bool {
+	return strings.EqualFold(channel, server) || strings.EqualFold(channel, "localhost") && (server == "127.0.0.1" || server == "::1")
 }
 
 // Loopback reports whether a host name or address stands for the host itself.

@@ -145,7 +145,7 @@ func TestServersThatShareAPortOnOneHost(t *testing.T) {
 	at := func(host string) func(*Server) {
 		return func(s *Server) { s.Address, s.PeerIP = host+":3306", host }
 	}
-	for host, want := range map[string][]int{"127.0.0.1": {0}, "127.0.0.2": {1}, "127.0.0.3": nil, "127.0.0.9": nil} {
+	for host, want := range map[string][]int{"localhost": {0}, "127.0.0.1": {0}, "127.0.0.2": {1}, "127.0.0.3": nil, "127.0.0.9": nil} {
 		servers := []Server{server(1, at("127.0.0.1")), server(2, at("127.0.0.2")), server(3, at("127.0.0.3"))}
 		servers[2].Replication = []Replication{{Host: host, Port: 3306, IO: "Connecting", SQL: "Yes"}}
 		require.ElementsMatch(t, want, NewGraph(servers).Sources(2), host)
