@@ -65,6 +65,9 @@ func (x resetPlanner) checkPosition(catchUp []Step) []Step {
 	}
 	source := x.complete.Name
 	level := stillLevel{catchUp: catchUp, atRest: caughtUp(source, source)}
+	if !x.k.force {
+		level.keeper = x.to.Name
+	}
 	return []Step{newStep("check position", source, statementLimit, "the replicas lack nothing that "+source+" has", level)}
 }
 
@@ -73,6 +76,8 @@ type stillLevel struct {
 	catchUp []Step
 	// atRest holds if the server is read-only and its position stands still. Under a steady writer no replica has caught up.
 	atRest condition
+	// keeper is the new primary, which must have all that the replicas have; "" under force. Only now can that be told exactly.
+	keeper string
 }
 
 func (stillLevel) describe() (text, undo string) {
@@ -92,6 +97,13 @@ func (l stillLevel) poll(x *execution) result {
 	}
 	if ok, why := l.atRest(x.c, x.lane.sent); !ok {
 		return waitFor(why)
+	}
+	for _, st := range l.catchUp {
+		replica, _ := x.c.server(st.Server)
+		if keeper, checked := x.c.server(l.keeper); checked && !hasApplied(keeper, replica.CurrentPos) {
+			return waitFor(fmt.Sprintf("%s has applied %s, and %s only %s: compare the data",
+				replica.Name, replica.CurrentPos, keeper.Name, keeper.CurrentPos))
+		}
 	}
 	return done("")
 }

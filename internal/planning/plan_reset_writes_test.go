@@ -45,3 +45,21 @@ func TestResetUnderWrites(t *testing.T) {
 		}
 	}
 }
+
+// The plan cannot tell such a replica from one whose probe is newer.
+func TestResetIsUndoneIfAReplicaStaysAhead(t *testing.T) {
+	t.Parallel()
+	for force, outcome := range map[bool]string{false: operation.Undone, true: operation.Done} {
+		f := newFake(t, server(1, strong), replica(2, 1))
+		run := f.start(policy(), Request{Kind: operation.ResetReplication, Force: force})
+		f.drive(run, func() bool { return f.firstSent("STOP SLAVE") >= 0 })
+		applied("0-1-101")(f.server("s2"))
+		received("0-1-101")(f.server("s2"))
+		f.drive(run, nil)
+		require.Equal(t, outcome, run.Record.Outcome, run.Record.Detail)
+		if !force {
+			require.Contains(t, run.Record.Detail, "s2 has applied 0-1-101, and s1 only 0-1-100")
+			require.Negative(t, f.firstSent("RESET"))
+		}
+	}
+}
