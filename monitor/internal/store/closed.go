@@ -166,6 +166,6 @@ func (r *ClosedRow) Fault() snapshot.Fault {
 	}
 	return snapshot.Fault{Code: evidence.CodeAwaitsRecover,
 		Text: "the servers were restored from a backup, so none is made writable: " + r.value.Restored,
-		Remedy: "replay the binary logs on one server (docs/special/point-in-time.md), and then promote it: " +
+		Remedy: "replay the binary logs (docs/special/point-in-time.md), and then promote one server: " +
 			"lockstepctl recover SERVER --config FILE"}
 }
