@@ -57,6 +57,7 @@ var remedies = map[string]remedy{
 	"not_reversible":          {sql: "ALTER", followedBy: cloneSQL},
 	"offline_mode":            {sql: "SET", followedBy: printedSQL},
 	"position_unsure":         {sql: "SET STOP", followedBy: accountsSQL},
+	"privilege_checks":        {sql: "START STOP", followedBy: "TestAppliersUnderAnAccountAreNoClients"},
 	"probe_failed":            {sql: "STOP", notRun: namesCause},
 	"proxy_protocol":          {sql: "SET", followedBy: accountsSQL},
 	"proxysql_unsafe":         {sql: "SET", followedBy: "TestRealProxySQL"},

@@ -59,6 +59,7 @@ func (b *explainer) addFindings(v *View, s *snapshot.Snapshot, primary int) []sn
 	if slices.ContainsFunc(v.Monitors, func(p PeerView) bool { return p.Operates }) {
 		report.Faults = append(report.Faults, b.Store.WatcherFaults()...)
 	}
+	report.ApplierChecks = b.Store.Primary.ApplierChecks(s.Servers)
 	b.Checks.Report(s, &report)
 	v.Faults, v.Notes, view.FactsOf(v).Supply = v.Faults[:0], report.Notes, report.Supply
 	view.FactsOf(v).Deserted = b.Checks.Acks.Deserted()

@@ -166,7 +166,7 @@ func (b builder) repoint(r repointing) ([]Step, error) {
 		return nil, err
 	}
 	name := b.c.Servers[r.server].Name
-	return []Step{replicateFrom(name, r.source.Name, change), r.confirm(name)}, nil
+	return append([]Step{replicateFrom(name, r.source.Name, change), r.confirm(name)}, b.confirmChecks(r)...), nil
 }
 
 // follow is repoint for a server that may have external channels. link is its channel to the old source, nil for none.

@@ -71,7 +71,7 @@ func (d *coordinateDrain) consult(x *execution) {
 	if link.Applied == d.read || d.idle >= processlist.IdleAnswers || x.s.Now() < d.nextAt {
 		return
 	}
-	a := x.s.Execute(x.ctx, []Call{{Server: d.server, SQL: processlist.ApplierIdle, Limit: statementLimit, Reads: true}})[0]
+	a := x.s.Execute(x.ctx, []Call{{Server: d.server, SQL: processlist.ApplierIdle(s.Version), Limit: statementLimit, Reads: true}})[0]
 	d.idle, d.nextAt = d.idle+1, x.s.Now()+processlist.IdlePause
 	if a.Err != nil || len(a.Tables) != 1 || len(a.Tables[0].Rows) != 1 || a.Tables[0].Row(0).String("idle") != "1" {
 		d.idle = 0

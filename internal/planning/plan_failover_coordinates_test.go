@@ -123,7 +123,7 @@ func TestBacklogIsNoPartialTransaction(t *testing.T) {
 	r.main.next = slices.IndexFunc(r.main.steps, func(st Step) bool { return st.Name == "apply relay log" })
 	idle := func(answer string, times int) {
 		tables := text([]string{"idle"}, []string{answer})
-		f.rule(rule{sql: processlist.ApplierIdle, times: times, answer: Answer{Known: true, Tables: tables}})
+		f.rule(rule{sql: processlist.ApplierIdle(servers[1].Version), times: times, answer: Answer{Known: true, Tables: tables}})
 	}
 	for range 10 { // each time, the applier goes on before it has been idle for long enough
 		idle("1", processlist.IdleAnswers-1)

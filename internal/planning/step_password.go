@@ -26,6 +26,9 @@ func (b builder) withPassword(steps []Step, r repointing) ([]Step, error) {
 	}
 	change.async = true
 	last := &steps[len(steps)-1]
+	if _, follows := last.action.(checksConfirmation); follows {
+		last = &steps[len(steps)-2]
+	}
 	confirmation, _ := last.action.(wait)
 	confirmation.what += "; send the password if the login is refused"
 	password := newStep("send password", last.Server, asyncLimit, last.Server+" logs in as configured", change)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/dialect/mysql"
 	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/internal/util/syntax"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -45,7 +46,8 @@ var (
 )
 
 // SettingNames are what may_differ can name.
-var SettingNames = slices.Concat([]string{operation.AllMayDiffer}, topology.UnlikeNames(), []string{evidence.FiltersMayDiffer})
+var SettingNames = slices.Concat([]string{operation.AllMayDiffer}, topology.UnlikeNames(),
+	[]string{evidence.FiltersMayDiffer, mysql.AccountSetting})
 
 const (
 	// MaxFreeDisk is the highest min_free_disk, in percent.

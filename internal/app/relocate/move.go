@@ -164,7 +164,7 @@ func (m *move) drain(ctx context.Context) (topology.Replication, error) {
 		case link.SQL == "No":
 			return link, cmderr.Refusef("its SQL thread has stopped (error %d). Remove the cause, and start that thread.", link.SQLErrno)
 		}
-		idle, err := m.replica.Column(ctx, processlist.ApplierIdle)
+		idle, err := m.replica.Column(ctx, processlist.ApplierIdle(m.replica.dialect.Version))
 		if err != nil {
 			return link, err
 		}

@@ -36,18 +36,35 @@ func TestAppliersUnderAnAccountAreNoClients(t *testing.T) {
 
 	var d mysql.Dialect
 	d.Version, _ = topology.ParseVersion(replica.MustQuery(t, "SELECT VERSION()"))
-	attach := func(checks topology.ApplierChecks) topology.ApplierChecks {
-		change, _, err := d.ChangeSource(mysql.Source{Address: primary.Addr(), User: login.User, Password: login.Password, Checks: checks})
-		require.NoError(t, err)
-		_, err = monitor.Batch(t.Context(), strings.Join([]string{d.StopReplica(""), d.ForgetSource(""), change, d.StartReplica("")}, ";"))
-		require.NoError(t, err)
+	idle := processlist.ApplierIdle(d.Version)
+	current := func() topology.ApplierChecks {
 		settings, err := monitor.Settings(t.Context(), topology.MySQL)
 		require.NoError(t, err)
 		return settings.Apply().Checks[""]
 	}
-	require.Equal(t, topology.ApplierChecks{RowFormat: true}, attach(topology.ApplierChecks{User: "missing", Host: "%", RowFormat: true}))
+	attach := func(checks topology.ApplierChecks) error {
+		change, _, err := d.ChangeSource(mysql.Source{
+			Address: primary.Addr(), User: testdb.MonitorUser, Password: testdb.MonitorPassword, Checks: checks,
+		})
+		require.NoError(t, err)
+		_, err = monitor.Batch(t.Context(), strings.Join([]string{d.StopReplica(""), d.ForgetSource(""), change, d.StartReplica("")}, ";"))
+		return err
+	}
 	checks := topology.ApplierChecks{User: "applier", Host: "localhost", RowFormat: true, PrimaryKey: "ON"}
-	require.Equal(t, checks, attach(checks))
+	replica.MustExec(t, "SET GLOBAL max_prepared_stmt_count=0")
+	require.ErrorContains(t, attach(checks), "max_prepared_stmt_count")
+	status, err := monitor.Query(t.Context(), d.ReplicationStatement())
+	require.NoError(t, err)
+	require.Empty(t, status.Rows, "the next attempt would keep a channel without the account")
+	replica.MustExec(t, "SET GLOBAL max_prepared_stmt_count=DEFAULT")
+
+	require.NoError(t, attach(topology.ApplierChecks{User: "missing", Host: "%", RowFormat: true}))
+	require.Equal(t, topology.ApplierChecks{RowFormat: true}, current())
+	require.Empty(t, column(t, mysql.ApplierAccountStatement))
+	replica.MustExec(t, strings.Split(d.RestoreAccount(checks, ""), "; ")...)
+	require.Equal(t, checks.Account(), current().Account())
+	require.NoError(t, attach(checks))
+	require.Equal(t, checks, current())
 	suite.Eventually(t, func(t testing.TB) bool {
 		return len(column(t, mysql.ApplierAccountStatement)) == 1
 	}, time.Minute, 10*time.Millisecond)
@@ -74,11 +91,22 @@ func TestAppliersUnderAnAccountAreNoClients(t *testing.T) {
 		}, time.Minute, 10*time.Millisecond)
 		require.Equal(t, []string{id}, column(t, d.ClientSessions(nil)+" AND USER='applier'"), write)
 		require.Len(t, column(t, list+"USER='applier' AND "+mysql.Replicates), 3, write)
-		require.Equal(t, []string{"0"}, column(t, processlist.ApplierIdle))
+		require.Equal(t, []string{"0"}, column(t, idle))
+		// A server before 8.0.26 skips that comment, and Replicates then misses a worker that shows a statement.
+		older := strings.ReplaceAll(list+"USER='applier' AND ID<>"+id+" AND "+mysql.MayReplicate, "/*!80026", "/*")
+		require.Len(t, column(t, older), 3, write)
 		replica.MustExec(t, "KILL "+id)
 		require.NoError(t, c.WaitSync(t.Context()))
 		db.SetMaxIdleConns(0)
 	}
 	replica.MustExec(t, d.StopReceiving(""))
-	suite.Eventually(t, func(t testing.TB) bool { return column(t, processlist.ApplierIdle)[0] == "1" }, time.Minute, 10*time.Millisecond)
+	suite.Eventually(t, func(t testing.TB) bool { return column(t, idle)[0] == "1" }, time.Minute, 10*time.Millisecond)
+}
+
+func TestIdleApplierCountsItsWorkersInEveryVersion(t *testing.T) {
+	t.Parallel()
+	for version, variable := range map[string]string{"8.0.25": "slave_parallel_workers", "8.0.26": "replica_parallel_workers"} {
+		v, _ := topology.ParseVersion(version)
+		require.Contains(t, processlist.ApplierIdle(v), " AND COUNT(*)>@@"+variable+",0)")
+	}
 }

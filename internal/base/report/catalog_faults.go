@@ -205,6 +205,9 @@ var Faults = []Group{
 			Offers: []Offer{rejoin},
 			Doc: "The server does not replicate. It [cannot rejoin](../runbooks/rejoin-refused.md#rejoin-refused), or an operator " +
 				"has [stopped or detached it](../runbooks/manual-changes.md#replication-that-you-have-stopped)"},
+		{Code: "privilege_checks", Verdict: Harmless,
+			Doc: "A MySQL replica has lost its [`PRIVILEGE_CHECKS_USER`](../special/applier-account.md), " +
+				"or the monitor may not read that option"},
 		{Code: "unused_channel", Verdict: Harmless,
 			Doc: "An operator has left a stopped channel to another member on the primary. Remove it with the fault's statement, " +
 				"or start it"},

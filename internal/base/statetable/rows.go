@@ -44,9 +44,30 @@ type Primary struct {
 	// TLS is stored because a failover between two servers leaves no channel that shows it.
 	TLS          bool         `json:"tls,omitempty"`
 	Verification Verification `json:"verification,omitzero"`
-	// Checks is attach.Checks, and is stored for the same reason.
-	Checks map[string]topology.ApplierChecks `json:"checks,omitempty"`
+	// Checks is attach.Checks, and is stored for the same reason. It is empty once the options are withdrawn, and nil if none are known.
+	Checks map[string]ChannelChecks `json:"checks,omitzero"`
 }
+
+// ChannelChecks are the options that the channel of a server has, or should have.
+type ChannelChecks struct {
+	topology.ApplierChecks
+	State ChecksState `json:"state,omitempty"`
+}
+
+// ChecksState says where ChannelChecks come from.
+type ChecksState string
+
+// The values of ChecksState.
+const (
+	// ChecksSeen are those of the server's channel.
+	ChecksSeen ChecksState = ""
+	// ChecksRemoved are those of a channel that no longer exists.
+	ChecksRemoved ChecksState = "removed"
+	// ChecksInherited are empty: the server has not been seen with a channel.
+	ChecksInherited ChecksState = "inherited"
+	// ChecksOmitted have an account that the server's new channel should have got, and lacks.
+	ChecksOmitted ChecksState = "omitted"
+)
 
 // Verification is whether encrypted channels verify their source. With the zero value, a new channel has its server's default.
 type Verification struct {

@@ -12,11 +12,15 @@ import (
 // ApplierTable shows the topology.ApplierChecks of each channel, also with performance_schema=OFF.
 const ApplierTable = "performance_schema.replication_applier_configuration"
 
+// AccountSetting is the name by which may_differ accepts a channel that has lost its PRIVILEGE_CHECKS_USER.
+const AccountSetting = "privilege_checks_user"
+
 // ApplierChecksStatement names no column, because they were added one by one in 8.0.
 const ApplierChecksStatement = "SELECT * FROM " + ApplierTable
 
-// ApplierAccountStatement finds out, without a grant on ApplierTable, whether an idle SQL thread runs under an account.
-const ApplierAccountStatement = "SELECT ID FROM information_schema.PROCESSLIST WHERE " + readAll + " AND USER<>'" + systemUser + "'"
+// ApplierAccountStatement finds out, without a grant on ApplierTable, whether appliers run under an account. No client has these states.
+const ApplierAccountStatement = "SELECT ID FROM information_schema.PROCESSLIST WHERE USER<>'" + systemUser + "' AND STATE REGEXP" +
+	" 'relay log|from Coordinator|dependent transaction|preceding transaction|[Ww]orker|_DELAY seconds' AND INFO IS NULL LIMIT 1"
 
 // ParseApplierChecks reads the answer to ApplierChecksStatement, by channel.
 func ParseApplierChecks(t *sqlrows.Table) map[string]topology.ApplierChecks {
@@ -38,12 +42,13 @@ func ParseApplierChecks(t *sqlrows.Table) map[string]topology.ApplierChecks {
 	return channels
 }
 
-// restrict returns the options that a change of source needs for the checks, and the statements that follow it.
+// restrict returns the options that a change of source needs for the checks, and the statements that precede it.
+// A channel is not listed before it has a host, so after an error or an interruption in between, the next attempt sets the checks again.
 //
 // The account is left out on a server that lacks it, as a primary does if the account was created on the replicas without logging.
 // The server would refuse the channel otherwise, and commits may be waiting for that channel. An account that only lacks privileges
 // stops the SQL thread with an error, and the channel still acknowledges.
-func (d Dialect) restrict(c topology.ApplierChecks, change, name string) (options, after string) {
+func (d Dialect) restrict(c topology.ApplierChecks, name string) (options, before string) {
 	if c.RowFormat && d.Version.AtLeast(8, 0, 19) {
 		options += ", REQUIRE_ROW_FORMAT=1"
 	}
@@ -54,9 +59,17 @@ func (d Dialect) restrict(c topology.ApplierChecks, change, name string) (option
 	if c.User == "" || !d.Version.AtLeast(8, 0, 18) {
 		return options, ""
 	}
-	user, host := sqlquote.OneLine(c.User), sqlquote.OneLine(c.Host)
-	set := change + " PRIVILEGE_CHECKS_USER=" + user + "@" + host + channel(name)
-	return options, ";SET @lockstep_checks=IF(EXISTS(SELECT 1 FROM mysql.user WHERE User=" + user + " AND Host=" + host + ")," +
-		sqlquote.String(set) + ",'DO 0');PREPARE lockstep_checks FROM @lockstep_checks;EXECUTE lockstep_checks" +
-		";DEALLOCATE PREPARE lockstep_checks"
+	exists := "EXISTS(SELECT 1 FROM mysql.user WHERE User=" + sqlquote.OneLine(c.User) + " AND Host=" + sqlquote.OneLine(c.Host) + ")"
+	return options, "SET @lockstep_checks=IF(" + exists + "," + sqlquote.String(d.setAccount(c, name)) + ",'DO 0');" +
+		"PREPARE lockstep_checks FROM @lockstep_checks;EXECUTE lockstep_checks;DEALLOCATE PREPARE lockstep_checks;"
+}
+
+func (d Dialect) setAccount(c topology.ApplierChecks, name string) string {
+	return d.word("CHANGE REPLICATION SOURCE TO", "CHANGE MASTER TO", 8, 0, 23) + " PRIVILEGE_CHECKS_USER=" + c.Account() + channel(name)
+}
+
+// RestoreAccount gives a channel its PRIVILEGE_CHECKS_USER. It keeps the relay log, provided that the IO thread runs.
+func (d Dialect) RestoreAccount(c topology.ApplierChecks, name string) string {
+	thread := d.replica() + " SQL_THREAD" + channel(name)
+	return "STOP " + thread + "; " + d.setAccount(c, name) + "; START " + thread
 }

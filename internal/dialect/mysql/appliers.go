@@ -39,7 +39,12 @@ const (
 const Replicates = "(USER='" + systemUser + "' /*!80018 OR " + activeLocally + " AND " + noStatement + " */" +
 	" /*!80026 OR " + activeLocally + " AND ID IN (" + firstOfAccount + ") */)"
 
-// ReplicationThreads selects their IDs in performance_schema.
+// MayReplicate is Replicates for a caller that must not miss a busy worker. It adds whatever is active without a port under the account
+// of an idle SQL thread, because the number of workers is no guide before 8.0.26, or once an operator has lowered the variable.
+const MayReplicate = "(" + Replicates + " OR " + activeLocally + " AND ID<>CONNECTION_ID()" +
+	" AND USER IN (SELECT USER FROM information_schema.PROCESSLIST WHERE " + readAll + "))"
+
+// ReplicationThreads selects the IDs in performance_schema of the rows for which Replicates is true.
 const ReplicationThreads = "SELECT PS_THREAD_ID(ID) FROM information_schema.PROCESSLIST WHERE " + Replicates
 
 var hasPort, isAroundStatement = regexp.MustCompile(withPort), regexp.MustCompile(aroundStatement)

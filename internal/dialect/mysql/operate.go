@@ -143,7 +143,7 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 	if s.Delay > 0 {
 		position += fmt.Sprintf(", %s_DELAY=%d", p, s.Delay)
 	}
-	checks, after := d.restrict(s.Checks, change, s.Connection)
+	checks, before := d.restrict(s.Checks, s.Connection)
 	position += sourcetls.Options(s.TLSOptions, p) + checks
 	account := func(password string) string {
 		if s.User == "" {
@@ -152,10 +152,10 @@ func (d Dialect) ChangeSource(s Source) (statement, masked string, err error) {
 		return fmt.Sprintf(", %s_USER=%s, %s_PASSWORD=%s", p, sqlquote.String(s.User), p, sqlquote.String(password))
 	}
 	text := func(password string) string {
-		return fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%d%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, "+
+		return before + fmt.Sprintf("%s %s_HOST=%s, %s_PORT=%d%s, %s_SSL=%d, GET_%s_PUBLIC_KEY=%d, "+
 			"%s_CONNECT_RETRY=1, %s_HEARTBEAT_PERIOD=1, %s_RETRY_COUNT=%d%s%s",
 			change, p, sqlquote.String(host), p, port, account(password),
-			p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection)) + after
+			p, ssl, p, key, p, p, p, RetryCount, position, channel(s.Connection))
 	}
 	return text(s.Password), text(mariadb.Masked), nil
 }

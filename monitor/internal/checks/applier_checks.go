@@ -1,30 +1,64 @@
 package checks
 
 import (
-	"fmt"
+	"maps"
+	"slices"
 
+	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/dialect/mysql"
-	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// reportApplierChecks names the replicas that lack the PRIVILEGE_CHECKS_USER of all others, or would lose their own.
-func (c *Settings) reportApplierChecks(s *snapshot.Snapshot, r *Report) {
-	c.checks = c.checks.Observe(s.Servers)
-	for i := range s.Servers {
-		sv := &s.Servers[i]
+// forgetRemovedChannels keeps the options of a removed channel from passing for those of the next channel with that name.
+func (c *Settings) forgetRemovedChannels(servers []topology.Server) {
+	for i := range servers {
+		s := &servers[i]
+		apply := c.apply[s.Name]
+		for name := range apply.Checks {
+			if s.Up() && !slices.ContainsFunc(s.Replication, func(link topology.Replication) bool { return link.Name == name }) {
+				apply.Checks = maps.Clone(apply.Checks) // earlier snapshots share the map
+				delete(apply.Checks, name)
+				c.apply[s.Name] = apply
+			}
+		}
+	}
+}
+
+// reportApplierChecks names the replicas that have lost their PRIVILEGE_CHECKS_USER, or would lose it.
+func reportApplierChecks(servers []topology.Server, mayDiffer []string, r *Report) {
+	if slices.Contains(mayDiffer, mysql.AccountSetting) || slices.Contains(mayDiffer, operation.AllMayDiffer) {
+		return
+	}
+	for i := range servers {
+		sv := &servers[i]
 		if !sv.Up() || len(sv.Replication) == 0 {
 			continue
 		}
-		if sv.Apply.ChecksUnread {
-			r.Notes = append(r.Notes, sv.Name+" applies under a PRIVILEGE_CHECKS_USER, which it loses at a change of roles or a rebuild: "+
-				"grant the monitor's account SELECT ON "+mysql.ApplierTable)
-		}
-		own, known := c.checks[sv.Name]
-		if usual := c.checks.Shared(sv.Name); known && own.User == "" && usual.User != "" {
-			r.Notes = append(r.Notes, fmt.Sprintf("%s applies without the PRIVILEGE_CHECKS_USER of the other replicas, %s@%s: "+
-				"create that account on %[1]s if it is missing, and set the option there",
-				sv.Name, sqlquote.OneLine(usual.User), sqlquote.OneLine(usual.Host)))
+		own, known := r.ApplierChecks[sv.Name]
+		switch usual := r.ApplierChecks.Shared(sv.Name); {
+		case sv.Apply.ChecksUnread:
+			r.fault("privilege_checks", sv.Name, sv.Name+" applies under a PRIVILEGE_CHECKS_USER that the monitor may not read, "+
+				"so it loses that option at a change of roles or a rebuild",
+				"grant the monitor's account SELECT ON "+mysql.ApplierTable+`, or add "`+mysql.AccountSetting+`" to may_differ`)
+		case own.State == statetable.ChecksOmitted:
+			r.fault("privilege_checks", sv.Name,
+				sv.Name+" applies without privilege checks: its new channel did not get the PRIVILEGE_CHECKS_USER "+own.Account(),
+				"create that account on "+sv.Name+` if it is missing, or add "`+mysql.AccountSetting+`" to may_differ to do without it. `+
+					"To restore the option, run this while the IO thread runs: "+
+					mysql.Of(*sv).RestoreAccount(own.ApplierChecks, memberChannel(sv, servers))+"; -- on "+sv.Name)
+		case known && own.State == statetable.ChecksSeen && own.User == "" && usual.User != "":
+			r.Notes = append(r.Notes, sv.Name+" applies without the PRIVILEGE_CHECKS_USER of the other replicas, "+usual.Account())
 		}
 	}
+}
+
+// memberChannel names the channel by which a replica follows a member.
+func memberChannel(s *topology.Server, servers []topology.Server) string {
+	for _, link := range s.Replication {
+		if slices.ContainsFunc(servers, func(o topology.Server) bool { return o.ServerID == link.SourceServerID }) {
+			return link.Name
+		}
+	}
+	return ""
 }

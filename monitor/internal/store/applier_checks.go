@@ -14,7 +14,12 @@ func (r *PrimaryRow) ApplierChecks(servers []topology.Server) attach.Checks {
 
 // recordChecks stores a change at once, because the next monitor may find no channel that shows the options.
 func (r *PrimaryRow) recordChecks(servers []topology.Server) {
-	if r.checks = r.checks.Observe(servers); !maps.Equal(r.checks, r.value.Checks) {
+	if now := r.checks.Observe(servers); now != nil {
+		r.checks = now
+	} else if len(r.checks) > 0 {
+		r.checks = attach.Checks{} // unlike nil, this tells the other monitors to forget the options
+	}
+	if !maps.Equal(r.checks, r.value.Checks) {
 		r.save()
 	}
 }

@@ -45,3 +45,14 @@ func TestRestartOfTheApplierDiscardsNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, start)
 }
+
+func TestNewReplicaGetsTheApplierChecksOfTheOthers(t *testing.T) {
+	c := apart().mySQL("8.4.3").following(1)
+	for i := range c.s {
+		c.s[i].GTIDMode = "ON"
+	}
+	c.s[1].Apply.Checks = map[string]topology.ApplierChecks{"": {User: "applier", Host: "localhost", RowFormat: true}}
+	plan, err := NewPlan(c.cfg, c.s, c.options)
+	require.NoError(t, err)
+	require.Regexp(t, "PRIVILEGE_CHECKS_USER=''applier''@''localhost''.*REQUIRE_ROW_FORMAT=1", fmt.Sprint(plan.Steps))
+}
