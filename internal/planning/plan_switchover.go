@@ -90,7 +90,7 @@ func (w *switchoverPlanner) finish(steps []Step, reason string) (Plan, error) {
 	if w.stopping() {
 		plan.Reason = w.from.Name + " is about to stop; " + plan.Reason
 	} else {
-		plan.last = w.c.endPoolsOn(w.from)
+		plan.last = w.c.endPoolsOn(w.from, w.c.Workload.Running)
 	}
 	return w.b.withDuties(plan, w.b.primaryDuties(w.to, w.b.primarySemiSync().PrimaryOn), w.b.feedDuties(w.to, w.link),
 		w.demote(), w.b.replicaDuties(operation.Switchover, w.to, false))

@@ -1,6 +1,7 @@
 package planning
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,15 +28,26 @@ const (
 // the primary by a name looks that name up again only when it loses a connection; error 1290 does not make it do so.
 //
 // The step is no duty, and is not stored: only the run that has listed the connections at its start knows which ones are old.
-type endPools struct{ dialect dialect.Dialect }
+type endPools struct {
+	dialect dialect.Dialect
+	// dumps are the connections that the plan has identified as dumps, which look idle while their output is blocked.
+	dumps []uint64
+}
 
-// endPoolsOn returns Plan.last for a former primary. It is empty if the listing at the start would prolong an outage.
-func (c Cluster) endPoolsOn(s topology.Server) []Step {
+// endPoolsOn returns Plan.last for a former primary, given the work that is known to run there. It is empty if the listing at the
+// start would prolong an outage.
+func (c Cluster) endPoolsOn(s topology.Server, running []workload.Client) []Step {
 	if !c.hasWritablePrimary() || c.commitsHang(c.Servers[c.Primary].Name) != "" {
 		return nil
 	}
+	end := endPools{dialect: dialect.Of(s)}
+	for _, client := range running {
+		if client.Kind == workload.Dump {
+			end.dumps = append(end.dumps, client.ID)
+		}
+	}
 	after := "pools that have found " + s.Name + " by a name connect again"
-	return []Step{newStep("kill idle connections", s.Name, poolsLimit, after, endPools{dialect.Of(s)}).asOptional()}
+	return []Step{newStep("kill idle connections", s.Name, poolsLimit, after, end).asOptional()}
 }
 
 // endPoolsAtRejoin returns Plan.last for a rejoin. Only a failed primary that has not restarted still has its clients.
@@ -43,7 +55,7 @@ func (c Cluster) endPoolsAtRejoin(s topology.Server) []Step {
 	if s.Name != c.Survivor || !slices.Contains(c.Deposed, s.Name) {
 		return nil
 	}
-	return c.endPoolsOn(s)
+	return c.endPoolsOn(s, nil)
 }
 
 func (e endPools) describe() (text, undo string) {
@@ -55,16 +67,18 @@ type pools struct {
 	// listed is set once the run has asked for the old connections, and begun once it has added the step.
 	listed, begun bool
 	// old are the connections at the start of the run, by ID, and boot is the run of the server in which those IDs are valid.
-	old  map[uint64]bool
+	old  map[uint64]workload.Client
 	boot evidence.Boot
 	err  error
 
-	purposes   map[string]accounts.Purpose
-	showsLocks bool
+	purposes map[string]accounts.Purpose
+	shown    workload.Shown
 	// queue has the connections that the current pass has yet to look at, and busy those that it has left.
 	queue, busy []uint64
 	passes      int
 	killed      map[uint64]bool
+	// unchecked is set if error 3854 has prevented a look in the last pass.
+	unchecked bool
 }
 
 // listOldConnections precedes the first step of a plan, while clients still write.
@@ -74,11 +88,11 @@ func (r *Run) listOldConnections(ctx context.Context, c Cluster, s Servers) {
 		return
 	}
 	server, _ := c.server(r.Plan.last[0].Server)
-	p.listed, p.boot, p.old, p.killed = true, evidence.BootOf(&server), map[uint64]bool{}, map[uint64]bool{}
+	p.listed, p.boot, p.old, p.killed = true, evidence.BootOf(&server), map[uint64]workload.Client{}, map[uint64]bool{}
 	var clients []workload.Client
 	clients, p.err = pooledClients(ctx, c, s, server.Name)
 	for _, client := range clients {
-		p.old[client.ID] = true
+		p.old[client.ID] = client
 	}
 }
 
@@ -101,13 +115,13 @@ func pooledClients(ctx context.Context, c Cluster, s Servers, server string) ([]
 }
 
 // poll sends at most one batch, so that the monitor goes on watching the servers.
-func (endPools) poll(x *execution) result {
+func (e endPools) poll(x *execution) result {
 	p := &x.run.pools
 	err := p.obstacle(x)
 	switch {
 	case err != nil:
 	case p.purposes == nil:
-		err = p.choose(x)
+		err = p.choose(x, e)
 	default:
 		err = p.killBatch(x)
 	}
@@ -115,7 +129,7 @@ func (endPools) poll(x *execution) result {
 		x.lane.attempt.retryAt = x.s.Now() + workload.CacheRest
 		return result{status: busy}
 	}
-	return p.report(x, err)
+	return p.report(x, e, err)
 }
 
 // obstacle says why no more connections may be killed. On a read-only server, the accounts of applications have nothing to commit.
@@ -139,7 +153,7 @@ func (p *pools) obstacle(x *execution) error {
 }
 
 // choose queues the old connections of applications.
-func (p *pools) choose(x *execution) error {
+func (p *pools) choose(x *execution, e endPools) error {
 	s, ask := x.server(), x.asker(x.step.Server)
 	clients, err := pooledClients(x.ctx, x.c, x.s, s.Name) // the ports and routers have closed theirs
 	if err != nil || len(clients) == 0 {
@@ -155,12 +169,12 @@ func (p *pools) choose(x *execution) error {
 		return errors.New("the server has not listed the privileges of the accounts")
 	}
 	for _, c := range clients {
-		if p.old[c.ID] && p.purposes[c.User] == accounts.Application && !slices.Contains(x.run.p.KeepConnections, c.User) {
+		if _, old := p.old[c.ID]; old && p.purposes[c.User] == accounts.Application && p.whySpared(c, x, e) == "" {
 			p.queue = append(p.queue, c.ID)
 		}
 	}
 	if len(p.queue) > 0 {
-		p.showsLocks, err = workload.ShowsLocks(&s, ask)
+		p.shown, err = workload.FindShown(&s, ask)
 	}
 	return err
 }
@@ -170,22 +184,16 @@ func (p *pools) killBatch(x *execution) error {
 		return err
 	}
 	s, ids := x.server(), p.queue[:min(len(p.queue), workload.IdleBatch)]
-	look, kill := workload.EndIdle(&s, ids, p.showsLocks)
-	call := Call{Server: s.Name, SQL: look + ";" + kill, Limit: statementLimit + killWait, Wait: killWait}
+	call := Call{Server: s.Name, SQL: workload.EndIdle(&s, ids, p.shown), Limit: statementLimit + killWait, Wait: killWait}
 	a := x.s.Execute(x.ctx, []Call{call})[0]
-	if a.Code == sqlcode.CannotConvertString { // package processlist avoids that error only in a request that reads
-		if err := x.asker(s.Name)(look).Err; err != nil {
-			return err
-		}
-		call.SQL = kill
-		a = x.s.Execute(x.ctx, []Call{call})[0]
-	}
 	for _, id := range workload.FoundIdle(ids, a.Tables) {
 		p.killed[id] = true
 	}
 	switch {
 	case mariadb.NoSuchConnection(a.Code): // the batch is repeated, and then skips the connections that have gone
 		return nil
+	case a.Code == sqlcode.CannotConvertString: // the batch counts as busy
+		p.unchecked = p.passes+1 == poolPasses
 	case a.Err != nil:
 		return a.Err
 	}
@@ -197,17 +205,17 @@ func (p *pools) killBatch(x *execution) error {
 }
 
 // report ends the step, and names the accounts that can write and are still connected. What was spared on purpose is no warning.
-func (p *pools) report(x *execution, problem error) result {
+func (p *pools) report(x *execution, e endPools, problem error) result {
 	clients, err := pooledClients(x.ctx, x.c, x.s, x.step.Server)
 	remaining := map[string][]workload.Client{}
 	for _, c := range clients {
 		delete(p.killed, c.ID)
 		if p.purposes == nil || p.purposes[c.User] != accounts.Reader {
-			why := p.whyLeft(c, x.run.p.KeepConnections, problem)
+			why := cmp.Or(p.whySpared(c, x, e), p.whyLeft(c, problem))
 			remaining[why] = append(remaining[why], c)
 		}
 	}
-	detail := fmt.Sprintf("%d killed", len(p.killed))
+	detail := p.describeKilled()
 	for _, why := range slices.Sorted(maps.Keys(remaining)) {
 		detail += fmt.Sprintf("; still connected%s: %s", why, some(workload.AccountsOf(remaining[why]), ", "))
 	}
@@ -216,27 +224,53 @@ func (p *pools) report(x *execution, problem error) result {
 		return skip(fmt.Errorf("%w; %s", problem, detail))
 	case err != nil:
 		return skip(fmt.Errorf("%s; %w", detail, err))
-	case len(remaining[inUse]) > 0:
+	case len(remaining[inUse])+len(remaining[inUseOrUnchecked]) > 0:
 		return skip(fmt.Errorf("%s; writes on these connections get error 1290 until they reconnect", detail))
 	}
 	x.run.journal.detail(x.step, detail)
 	return done("")
 }
 
-const inUse = " (busy, in a transaction or holding a lock)"
+// describeKilled names the accounts, because a lock or a temporary table that the server does not show may have been lost.
+func (p *pools) describeKilled() string {
+	var killed []workload.Client
+	for id := range p.killed {
+		killed = append(killed, p.old[id])
+	}
+	if len(killed) == 0 {
+		return "0 killed"
+	}
+	return fmt.Sprintf("%d killed: %s", len(killed), some(workload.AccountsOf(killed), ", "))
+}
 
-func (p *pools) whyLeft(c workload.Client, keep []string, problem error) string {
+const (
+	inUse            = " (busy, in a transaction, or holding a lock or a temporary table)"
+	inUseOrUnchecked = " (in use, or not checked because a running statement has caused error 3854)"
+)
+
+// whySpared is "" unless a connection stays on purpose, whatever it is doing.
+func (p *pools) whySpared(c workload.Client, x *execution, e endPools) string {
 	switch {
-	case slices.Contains(keep, c.User):
+	case slices.Contains(x.run.p.KeepConnections, c.User):
 		return " (keep_connections)"
 	case p.purposes[c.User] == accounts.Administrator:
 		return " (administrative privileges)"
 	case p.purposes[c.User] == accounts.Mixed:
 		return " (an account of that name cannot write)"
+	case slices.Contains(e.dumps, c.ID):
+		return " (a dump)"
+	}
+	return ""
+}
+
+func (p *pools) whyLeft(c workload.Client, problem error) string {
+	switch _, old := p.old[c.ID]; {
 	case problem != nil:
 		return ""
-	case !p.old[c.ID]:
+	case !old:
 		return " (newer than the operation)"
+	case p.unchecked:
+		return inUseOrUnchecked
 	}
 	return inUse
 }

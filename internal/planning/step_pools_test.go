@@ -30,9 +30,10 @@ type pooled struct {
 	closes       uint64
 	unreadable   bool
 	killRequests int
-	// emoji makes the process list fail in a request that changes something. looks counts the separate requests.
-	emoji bool
-	looks int
+	// emoji is for how many more requests the process list fails.
+	emoji int
+	// running is the work that the plan knows of.
+	running []workload.Client
 }
 
 func newPooled(t testing.TB, users map[uint64]string) *pooled {
@@ -57,10 +58,9 @@ func (p *pooled) Execute(ctx context.Context, calls []Call) []Answer {
 		return []Answer{{Known: true, Tables: slices.Concat(rights, text([]string{"role"}), text([]string{"roles"}))}}
 	case strings.HasPrefix(sql, "SELECT COUNT(*) FROM information_schema.METADATA_LOCK_INFO"):
 		return []Answer{{Known: true, Err: errTest, Code: sqlcode.UnknownTable}}
-	case p.emoji && strings.HasPrefix(sql, "SET @lockstep_idle=") && calls[0].Reads:
-		p.looks++
-		return []Answer{{Known: true}}
-	case p.emoji && strings.HasPrefix(sql, "SET @lockstep_idle="):
+	case p.emoji > 0 && strings.HasPrefix(sql, "SET @lockstep_idle="):
+		require.False(p.t, calls[0].Reads, "it would be repeated with a substitute that omits transactions")
+		p.emoji--
 		return []Answer{{Known: true, Err: errTest, Code: sqlcode.CannotConvertString}}
 	case conditionalKill.MatchString(sql):
 		return []Answer{p.kill(sql)}
@@ -93,7 +93,15 @@ func (p *pooled) kill(sql string) Answer {
 // switchover runs one to its end, calls meanwhile once after the promotion, and returns the record of its last step.
 func (p *pooled) switchover(meanwhile func()) (*Run, operation.StepRecord) {
 	keep := policy(func(p *operation.Policy) { p.KeepConnections = []string{"kept"} })
-	run := p.start(keep, Request{Kind: operation.Switchover, To: "s2"})
+	request := Request{Kind: operation.Switchover, To: "s2"}
+	run := p.start(keep, request)
+	if p.running != nil {
+		c := p.look()
+		c.Workload.Running, request.Force = p.running, true
+		forced, err := planned(c, keep, request)
+		require.NoError(p.t, err)
+		run.Plan.last = forced.last
+	}
 	for !run.Ended() {
 		c := p.look()
 		if run.Turned() {
@@ -115,8 +123,8 @@ func TestWhomTheLastStepKills(t *testing.T) {
 	p.busy[12] = poolPasses - 1
 	run, last := p.switchover(func() { p.users[10] = "app" })
 	require.Equal(t, map[uint64]string{10: "app", 13: "kept", 14: "root", 15: "reader"}, p.users)
-	require.Equal(t, "2 killed; still connected (administrative privileges): root@web; still connected (keep_connections): kept@web; "+
-		"still connected (newer than the operation): app@web", last.Detail)
+	require.Equal(t, "2 killed: app@web; still connected (administrative privileges): root@web; "+
+		"still connected (keep_connections): kept@web; still connected (newer than the operation): app@web", last.Detail)
 	require.Empty(t, run.Record.Warnings)
 }
 
@@ -125,8 +133,9 @@ func TestABusyPoolIsAWarning(t *testing.T) {
 	p := newPooled(t, map[uint64]string{11: "app", 12: "app"})
 	p.busy[12] = poolPasses
 	run, _ := p.switchover(nil)
-	require.Equal(t, []string{"kill idle connections on s1: 1 killed; still connected (busy, in a transaction or holding a lock): " +
-		"app@web; writes on these connections get error 1290 until they reconnect"}, run.Record.Warnings)
+	require.Equal(t, []string{"kill idle connections on s1: 1 killed: app@web; " +
+		"still connected (busy, in a transaction, or holding a lock or a temporary table): app@web; " +
+		"writes on these connections get error 1290 until they reconnect"}, run.Record.Warnings)
 }
 
 func TestALargePoolIsKilledInBatches(t *testing.T) {
@@ -138,17 +147,33 @@ func TestALargePoolIsKilledInBatches(t *testing.T) {
 	p.closes = 150
 	_, last := p.switchover(nil)
 	require.Empty(t, p.users)
-	require.Equal(t, "3000 killed", last.Detail)
+	require.Equal(t, "3000 killed: app@web", last.Detail)
 	require.Equal(t, 3000/workload.IdleBatch+1, p.killRequests)
 }
 
-func TestPoolsAreKilledBesideAnEmoji(t *testing.T) {
+func TestNoPoolIsKilledBesideAnEmoji(t *testing.T) {
 	t.Parallel()
 	p := newPooled(t, map[uint64]string{11: "app"})
-	p.emoji = true
-	_, last := p.switchover(nil)
-	require.Equal(t, "1 killed", last.Detail)
-	require.Equal(t, 1, p.looks)
+	p.emoji = poolPasses - 1
+	run, last := p.switchover(nil)
+	require.Equal(t, "1 killed: app@web", last.Detail)
+	require.Empty(t, run.Record.Warnings)
+
+	p = newPooled(t, map[uint64]string{11: "app"})
+	p.emoji = poolPasses
+	run, _ = p.switchover(nil)
+	require.Zero(t, p.killRequests)
+	require.Regexp(t, `0 killed; still connected \(.*error 3854\): app@web; writes`, strings.Join(run.Record.Warnings, "\n"))
+}
+
+func TestAPausedDumpIsNoPool(t *testing.T) {
+	t.Parallel()
+	p := newPooled(t, map[uint64]string{11: "app", 12: "app"})
+	p.running = []workload.Client{{ID: 11, User: "app"}, {ID: 12, User: "app", Kind: workload.Dump}}
+	run, last := p.switchover(nil)
+	require.Equal(t, map[uint64]string{12: "app"}, p.users)
+	require.Equal(t, "1 killed: app@web; still connected (a dump): app@web", last.Detail)
+	require.Empty(t, run.Record.Warnings)
 }
 
 func TestWhenNoPoolIsKilled(t *testing.T) {
@@ -157,6 +182,7 @@ func TestWhenNoPoolIsKilled(t *testing.T) {
 		"could not be read":       func(p *pooled) { p.unreadable = true },
 		"has restarted":           func(p *pooled) { p.server("s1").StartedAt += time.Minute },
 		"not a read-only replica": func(p *pooled) { p.server("s1").ReadOnly = topology.No },
+		"no writable primary":     func(p *pooled) { p.server("s2").ReadOnly = topology.Yes },
 		"the majority is gone":    func(p *pooled) { p.refuse = p.verifies + 1 },
 	} {
 		p := newPooled(t, map[uint64]string{11: "app"})

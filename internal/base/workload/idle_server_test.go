@@ -1,7 +1,9 @@
 package workload_test
 
 import (
+	"cmp"
 	"maps"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -20,8 +22,12 @@ import (
 
 func TestServersEndOnlyIdleConnections(t *testing.T) {
 	suite.Extended(t)
-	for _, version := range []string{"10.11", testdb.MySQL} { // the other versions of the harness have no metadata_lock_info
-		t.Run(version, func(t *testing.T) {
+	mariadb := "" // the installed server; the other versions of the harness have no metadata_lock_info
+	if os.Getenv(testdb.VersionEnv) != "" {
+		mariadb = "10.11"
+	}
+	for _, version := range []string{mariadb, testdb.MySQL} {
+		t.Run(cmp.Or(version, "installed"), func(t *testing.T) {
 			options := testdb.Options{Version: version, Operate: true, Flashback: true}
 			server := &topology.Server{Flavor: topology.MariaDB}
 			if version == testdb.MySQL {
@@ -31,9 +37,13 @@ func TestServersEndOnlyIdleConnections(t *testing.T) {
 			s.MustExec(t, "CREATE TABLE app.t (id INT)", "CREATE TABLE app.m (id INT) ENGINE=MyISAM",
 				"CREATE USER pool", "GRANT ALL ON app.* TO pool")
 			login := inspect.Login{Address: s.Addr(), User: testdb.MonitorUser, Password: testdb.MonitorPassword}
-			monitor, err := inspect.Open(t.Context(), login)
-			require.NoError(t, err)
-			t.Cleanup(monitor.Close)
+			connect := func() *inspect.Conn {
+				c, err := inspect.Open(t.Context(), login)
+				require.NoError(t, err)
+				t.Cleanup(c.Close)
+				return c
+			}
+			monitor := connect()
 
 			requirePurposes(t, s, monitor, server.Flavor)
 			spared := map[string]string{
@@ -42,12 +52,20 @@ func TestServersEndOnlyIdleConnections(t *testing.T) {
 				"candidate": "DO GET_LOCK(" + presence.CandidateLock + ",0)",
 			}
 			if server.Flavor == topology.MariaDB {
-				requireSpared(t, s, monitor, server, false, spared)
+				requireSpared(t, s, monitor, server, workload.Shown{}, spared)
 				s.MustExec(t, "INSTALL SONAME 'metadata_lock_info'")
 			}
 			spared["named lock"], spared["table lock"] = "DO GET_LOCK('job',0)", "LOCK TABLES app.m READ"
 			spared["metadata lock"], spared["XA"] = "BEGIN;SELECT * FROM app.m", "XA START 'y';SELECT * FROM app.t"
-			requireSpared(t, s, monitor, server, true, spared)
+			shown := workload.Shown{Locks: true}
+			if server.Flavor == topology.MySQL {
+				s.MustExec(t, "REVOKE SELECT ON *.* FROM "+testdb.MonitorUser)
+				monitor = connect() // global privileges are fixed at the login
+				requireSpared(t, s, monitor, server, shown, map[string]string{"temporary table": "CREATE TEMPORARY TABLE app.x (id INT)"})
+				s.MustExec(t, "GRANT SELECT ON performance_schema.events_transactions_current TO "+testdb.MonitorUser)
+				shown.EmptyTransactions, spared["BEGIN"], spared["XA START"] = true, "BEGIN", "XA START 'z'"
+			}
+			requireSpared(t, s, monitor, server, shown, spared)
 		})
 	}
 }
@@ -74,7 +92,9 @@ func requirePurposes(t *testing.T, s *testdb.Server, monitor *inspect.Conn, flav
 }
 
 // requireSpared opens a connection for each entry of spared and one more, and checks that EndIdle kills only the last.
-func requireSpared(t *testing.T, s *testdb.Server, monitor *inspect.Conn, server *topology.Server, locks bool, spared map[string]string) {
+func requireSpared(
+	t *testing.T, s *testdb.Server, monitor *inspect.Conn, server *topology.Server, want workload.Shown, spared map[string]string,
+) {
 	var ids []uint64
 	open := func(statements string) *inspect.Conn {
 		c, err := inspect.Open(t.Context(), inspect.Login{Address: s.Addr(), User: "pool"})
@@ -96,17 +116,16 @@ func requireSpared(t *testing.T, s *testdb.Server, monitor *inspect.Conn, server
 	ids = append(ids, gone)
 	idle := open("SELECT * FROM app.t")
 
-	shown, err := workload.ShowsLocks(server, func(sql string) workload.Reply {
+	shown, err := workload.FindShown(server, func(sql string) workload.Reply {
 		tables, err := monitor.Batch(t.Context(), sql)
 		return workload.Reply{Tables: tables, Err: err, Code: backend.Code(err)}
 	})
 	require.NoError(t, err)
-	require.Equal(t, locks, shown)
+	require.Equal(t, want, shown)
 	var killed []uint64
 	for range 100 { // a server can show a connection in its statement for a moment after the answer
 		time.Sleep(2 * workload.CacheRest)
-		look, kill := workload.EndIdle(server, ids, shown)
-		tables, err := monitor.Batch(t.Context(), look+";"+kill)
+		tables, err := monitor.Batch(t.Context(), workload.EndIdle(server, ids, shown))
 		require.NoError(t, err)
 		if killed = workload.FoundIdle(ids, tables); len(killed) > 0 {
 			break

@@ -15,6 +15,10 @@ const LockTable = "performance_schema.metadata_locks"
 // LockWaitTable shows which transaction waits for a row that another one has locked.
 const LockWaitTable = "performance_schema.data_lock_waits"
 
+// TemporaryTableOwners follows FROM, and has the ID of each connection that has created a temporary InnoDB table, even if it has
+// dropped that table since. It needs PROCESS.
+const TemporaryTableOwners = "information_schema.INNODB_SESSION_TEMP_TABLESPACES WHERE PURPOSE='USER'"
+
 // Grants lists the global privileges that a monitor needs.
 func (d Dialect) Grants() []Grant {
 	return []Grant{
