@@ -77,10 +77,7 @@ func (x *rebuildPlanner) chooseDonor(named string) (int, string) {
 		if j == target || j == c.Primary {
 			continue
 		}
-		why, lag := x.unfitDonor(j)
-		if s.Rescue.On() { // its pages may be damaged; an operator can still name it
-			why, lag = s.RescueMode().Text, false
-		}
+		why, lag := x.unfitUnnamedDonor(j)
 		if why == "" {
 			able = append(able, j)
 			continue
@@ -98,7 +95,7 @@ func (x *rebuildPlanner) chooseDonor(named string) (int, string) {
 		return best, fmt.Sprintf("%s is copied: it is a healthy replica", c.Servers[best].Name)
 	}
 	primary := c.Servers[c.Primary]
-	why, _ := x.unfitDonor(c.Primary)
+	why, _ := x.unfitUnnamedDonor(c.Primary)
 	switch {
 	case lagging:
 		k.refuse("donor_lags", "wait, or name one: --from "+primary.Name,
@@ -130,6 +127,14 @@ func (x *rebuildPlanner) namedDonor(named string) (int, string) {
 		k.refuse("no_donor", "name another server", "%s cannot be copied: %s", named, why)
 	}
 	return j, named + " is copied: it was named by an operator"
+}
+
+// unfitUnnamedDonor is unfitDonor for a server that no operator has named. In a rescue mode, its pages may be damaged.
+func (x *rebuildPlanner) unfitUnnamedDonor(j int) (why string, lag bool) {
+	if s := &x.c.Servers[j]; s.Rescue.On() {
+		return s.RescueMode().Text, false
+	}
+	return x.unfitDonor(j)
 }
 
 // unfitDonor says why server j must not be copied, "" if it may. lag is set if its lag is the only reason.

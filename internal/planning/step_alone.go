@@ -86,8 +86,9 @@ func (f *failoverPlanner) withAloneRow(steps []Step, i int, alone bool) []Step {
 	}
 	var added []Step
 	if claims := alone || f.r.Force && !f.pl.facts().Unrivalled(i, f.c.Alone).OK(); claims {
+		f.checkWithdrawal(to.Name)
 		for _, voter := range f.c.otherVoters(i) {
-			if voter.Locked { // a backup's lock would keep the row from being written
+			if voter.Locked && !voter.Rescue.RefusesWrites { // a backup's lock would keep the row from being written
 				added = append(added, killClients("kill locking sessions", voter, "no backup or other session locks "+voter.Name))
 			}
 		}
@@ -107,6 +108,15 @@ func (f *failoverPlanner) withAloneRow(steps []Step, i int, alone bool) []Step {
 		unlocked = len(release)
 	}
 	return slices.Insert(slices.Clone(steps), unlocked, added...)
+}
+
+// checkWithdrawal objects if the successor's claim has to replace that of a primary whose copy cannot be written.
+func (f *failoverPlanner) checkWithdrawal(successor string) {
+	if from := &f.from; from.Rescue.RefusesWrites && slices.Contains(f.c.Alone.Rivals(successor), from.Name) {
+		f.k.doubt("rescue_mode", "restart "+from.Name+" without that option, or override",
+			"%s has been allowed to confirm commits alone, and that permission cannot be withdrawn while it runs with %s",
+			from.Name, from.Rescue)
+	}
 }
 
 // otherVoters are the servers besides successor i that have to store its claim.
@@ -133,6 +143,10 @@ func (f *Forecast) addAloneRow(c Cluster, i int) {
 		if f.Asynchronous && s.NoSpace {
 			f.add(s.Name, topology.Fault{Code: "disk_full", Text: needed + "the disk of " + s.Name + " is full",
 				Remedy: "free disk space there"})
+		}
+		if fault := s.RescueMode(); f.Asynchronous && s.Rescue.RefusesWrites {
+			fault.Text = needed + s.Name + " refuses writes (" + s.Rescue.String() + ")"
+			f.add(s.Name, fault)
 		}
 	}
 }

@@ -214,7 +214,7 @@ type observed struct {
 
 func (st statement) observe(x *execution) observed {
 	server, a := x.server(), &x.lane.attempt
-	if !server.Up() {
+	if !server.Up() && !server.Evidence.Reachable() {
 		return observed{}
 	}
 	e := observed{fresh: server.SentAt >= x.lane.sent, effective: st.tookEffect != nil && st.tookEffect(server)}

@@ -360,6 +360,11 @@ func (l *source) commit() bool {
 		l.dropRelay()
 		return false
 	}
+	if s.rescue.RefusesWrites {
+		l.sql, l.failed = false, 1881
+		l.dropRelay()
+		return false
+	}
 	g := l.relay[0]
 	if last, ok := s.last(); ok && last.Seq >= g.Seq && !s.c.opt.MySQL {
 		l.sql, l.failed = false, 1950

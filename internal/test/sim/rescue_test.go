@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -99,4 +101,127 @@ func TestReplicaInRescueModePassesItsTransactionsOn(t *testing.T) {
 	c.rest()
 	c.offered(t, c.servers[2], "after the failover")
 	require.False(t, c.diverged(), "nothing was lost")
+}
+
+func TestPrimaryInRescueModeIsReplacedOnlyOnceItIsReadOnly(t *testing.T) {
+	t.Parallel()
+	for _, forced := range []bool{false, true} {
+		c := scripted(t, func(*Options) {})
+		p := c.servers[0]
+		p.rescue = rescueWithoutWrites
+		p.jam = []*write{{c: c}} // a long write to a MyISAM table
+		c.pass(time.Minute)
+		require.Zero(t, c.servers[1].openedAt, "there would be two writers")
+		require.Contains(t, c.newestRecord(t, operation.Failover).Detail, "commits did not end in time")
+		if forced {
+			c.command(c.leader(), monitor.Command{Action: monitor.ActFailover, Force: true})
+		} else {
+			p.jam = nil
+		}
+		c.pass(time.Minute)
+		require.Nil(t, c.w.failed)
+		require.True(t, c.confirmsOn(c.servers[1]), "forced: %v", forced)
+	}
+}
+
+// saveData starts a session that the process list shows, and that has changed no row.
+func (s *server) saveData() *session {
+	s.backup = s.connect("person", "backup")
+	return s.backup
+}
+
+func TestFailoverSparesTheReadersOfAPrimaryInRescueMode(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []topology.Rescue{{}, rescueWithWrites} {
+		c := looping(t)
+		p := c.servers[0]
+		p.rescue = mode
+		var dump *session
+		for i := 0; c.servers[1].openedAt == 0; i++ {
+			require.Less(t, i, 10, "the crash loop leads to a failover")
+			c.crash(p, false, 2*time.Second)
+			c.pass(2*time.Second + time.Millisecond)
+			dump = p.saveData()
+			c.pass(25 * time.Second)
+		}
+		require.Nil(t, c.w.failed)
+		require.Equal(t, mode.On(), dump.alive)
+	}
+}
+
+func TestMinoritySparesTheReadersOfAPrimaryInRescueMode(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []topology.Rescue{{}, rescueWithWrites} {
+		c := scripted(t, func(o *Options) { o.FenceMinority, o.SemiSync = true, false })
+		p := c.servers[0]
+		p.rescue = mode
+		dump := p.saveData()
+		c.split(1<<p.index|1<<(len(c.servers)+c.leader().index), time.Hour)
+		c.pass(30 * time.Second)
+		require.True(t, p.readOnly)
+		require.Equal(t, mode.On(), dump.alive)
+	}
+}
+
+func TestReplicaThatWritesInRescueModeAcknowledgesAfterAFailover(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, asPrepared)
+	c.servers[2].rescue = rescueWithWrites
+	c.rest()
+	require.True(t, c.leader().View().Readiness.Ready)
+	c.servers[0].crash("crash")
+	c.rest()
+	c.offered(t, c.servers[1], "after the failover")
+	require.True(t, c.servers[2].follows(c.servers[1]))
+	require.True(t, c.servers[1].semi.primary && c.confirmsOn(c.servers[1]))
+}
+
+func TestPairWithAServerThatRefusesWrites(t *testing.T) {
+	t.Parallel()
+	layouts := []string{"pair", "witness"}
+	eachPair(t, "the partner goes on", layouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+		c.restartIn(s1, rescueWithoutWrites)
+		c.pass(time.Minute)
+		c.requireAlone(t, s2)
+		require.Zero(t, s1.refusedWrites)
+		c.restartIn(s1, topology.Rescue{})
+		c.requireLossless(t)
+	})
+	eachPair(t, "its permission cannot be withdrawn", layouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+		c.beginMaintenance(s2)
+		c.pass(10 * time.Second)
+		c.requireAlone(t, s1)
+		c.restartIn(s1, rescueWithoutWrites)
+		c.pass(10 * time.Second)
+		c.command(c.leader(), monitor.Command{Action: monitor.ActMaintenance, Server: s2.name, Value: "off"})
+		c.pass(time.Minute)
+		require.Zero(t, s2.openedAt)
+		require.Empty(t, c.leader().Operations())
+		require.Contains(t, fmt.Sprint(c.leader().View()), "that permission cannot be withdrawn")
+		c.command(c.leader(), monitor.Command{Action: monitor.ActFailover, Force: true})
+		c.pass(time.Minute)
+		c.requireAlone(t, s2)
+	})
+	witness := []string{"witness"}
+	eachPair(t, "the witness cannot store a permission", witness, unchanged, func(t *testing.T, c *cluster, s1, _ *server) {
+		c.restartIn(c.servers[2], rescueWithoutWrites)
+		c.pass(20 * time.Second)
+		require.False(t, c.leader().View().Readiness.Ready)
+		s1.crash("crash")
+		c.pass(time.Minute)
+		require.Contains(t, fmt.Sprint(c.leader().History()), "s3 (innodb_force_recovery=6)")
+	})
+	eachPair(t, "the row ends without the witness", witness, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
+		c.beginMaintenance(s2)
+		c.pass(10 * time.Second)
+		c.requireAlone(t, s1)
+		c.restartIn(c.servers[2], rescueWithoutWrites)
+		c.pass(10 * time.Second)
+		c.command(c.leader(), monitor.Command{Action: monitor.ActMaintenance, Server: s2.name, Value: "off"})
+		c.pass(time.Minute)
+		require.Empty(t, s1.named()+s2.named())
+		ended := s1.state["alone"]
+		c.pass(time.Minute)
+		require.Equal(t, ended, s1.state["alone"], "the row is not written again and again")
+	})
 }

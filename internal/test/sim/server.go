@@ -146,8 +146,9 @@ type server struct {
 		readOnly bool
 		semi     semiSync
 	}
-	// rescue is only shown to the probes.
-	rescue topology.Rescue
+	// rescue is the server's rescue mode, and refusedWrites counts the monitors' statements that have failed for it.
+	rescue        topology.Rescue
+	refusedWrites int
 
 	cutShort  bool      // a batch of statements was, by the end of its session
 	cutFor    *instance // the monitor of which one ended early last that stops replication
@@ -540,7 +541,7 @@ func (s *server) commit(w *write) {
 	case s.stopping:
 		w.refused("shutdown")
 		return
-	case s.readOnly:
+	case s.readOnly, s.rescue.RefusesWrites:
 		w.refused("read-only")
 		return
 	case len(s.links) > 0 && s.links[0].sql && s.links[0].io:

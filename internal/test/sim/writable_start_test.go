@@ -9,10 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor"
 )
 
-func notesWritableStart(m *instance) bool {
-	return slices.ContainsFunc(m.View().Notes, func(note string) bool { return strings.HasPrefix(note, report.WritableStartText+"s3") })
+func notesWritableStart(m *instance, server string) bool {
+	return slices.ContainsFunc(m.View().Notes, func(note string) bool { return strings.HasPrefix(note, report.WritableStartText+server) })
 }
 
 func TestWritableStartIsReportedUntilTheNextStart(t *testing.T) {
@@ -24,15 +25,15 @@ func TestWritableStartIsReportedUntilTheNextStart(t *testing.T) {
 		c.crash(s, false, down)
 		c.rest()
 		require.True(t, s.readOnly)
-		require.True(t, notesWritableStart(c.leader()), down)
+		require.True(t, notesWritableStart(c.leader(), s.name), down)
 		c.replaceMonitors()
 		c.rest()
-		require.True(t, notesWritableStart(c.leader()), "a new monitor knows it too")
+		require.True(t, notesWritableStart(c.leader(), s.name), "a new monitor knows it too")
 
 		s.cnf.readOnly = true
 		c.crash(s, false, down)
 		c.rest()
-		require.False(t, notesWritableStart(c.leader()), down)
+		require.False(t, notesWritableStart(c.leader(), s.name), down)
 	}
 }
 
@@ -52,6 +53,39 @@ func TestServerThatAnOperatorHasOpenedDidNotStartWritable(t *testing.T) {
 		c.pass(15 * time.Second)
 		c.rest()
 		require.True(t, s.readOnly)
-		require.False(t, notesWritableStart(c.leader()), restarts)
+		require.False(t, notesWritableStart(c.leader(), s.name), restarts)
 	}
+}
+
+func TestWritableStartOfThePrimaryIsReportedOnceItIsReplaced(t *testing.T) {
+	t.Parallel()
+	for _, startsWritable := range []bool{true, false} {
+		c := scripted(t, asPrepared)
+		p := c.servers[0]
+		p.cnf.readOnly = !startsWritable
+		c.command(c.leader(), monitor.Command{Action: monitor.ActPause})
+		c.pass(5 * time.Second)
+		c.crash(p, false, 100*time.Millisecond)
+		c.pass(5 * time.Second)
+		c.command(c.leader(), monitor.Command{Action: monitor.ActResume})
+		c.rest()
+		c.offered(t, p, "after the restart")
+		c.command(c.leader(), switchoverTo("s2"))
+		c.rest()
+		c.offered(t, c.servers[1], "after the switchover")
+		require.Equal(t, startsWritable, notesWritableStart(c.leader(), p.name))
+	}
+}
+
+func TestWritableStartOfAnOutdatedPrimaryIsReported(t *testing.T) {
+	t.Parallel()
+	c := scripted(t, func(o *Options) { o.WriteEvery = time.Hour })
+	p := c.servers[0]
+	require.True(t, c.confirmsOn(p))
+	p.cnf.readOnly = false
+	c.crash(p, false, 100*time.Millisecond)
+	p.log = p.log[:len(p.log)-1]
+	c.rest()
+	c.offered(t, c.servers[1], "after the failover")
+	require.True(t, notesWritableStart(c.leader(), p.name))
 }

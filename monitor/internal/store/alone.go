@@ -15,7 +15,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/planning"
-	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -136,7 +135,7 @@ func (r AloneRow) ClaimAsSuccessor(ctx context.Context, x *executor.Executor, i 
 func (r AloneRow) Seize(ctx context.Context, x *executor.Executor, i int) error {
 	name, targets := x.Snapshot.Servers[i].Name, r.writable(x.Snapshot, r.Read(ctx, x))
 	if !slices.Contains(targets, name) {
-		return r.notStored(name, targets)
+		return r.notStored(x.Snapshot, name, targets)
 	}
 	return r.claim(ctx, x, i, targets, r.st.state.Alone.Version()+forcedStride, func([]string) bool { return true })
 }
@@ -152,7 +151,7 @@ func (r AloneRow) ClaimAsPrimary(ctx context.Context, x *executor.Executor, i, p
 	}
 	// The other copies would keep a primary that cannot write from being replaced, so it first shows that it can.
 	if own := state.Alone.Copy(name); !own.Own() && len(r.swap(ctx, x, []string{name}, own.Names, state.Alone.Version()+1)) == 0 {
-		return r.notStored(name, slices.DeleteFunc(targets, func(server string) bool { return server == name }))
+		return r.notStored(x.Snapshot, name, slices.DeleteFunc(targets, func(server string) bool { return server == name }))
 	}
 	if err = r.unrivalled(x.Snapshot, i); err != nil { // the row has been read again
 		return err
@@ -175,7 +174,7 @@ func (r AloneRow) prepareClaim(
 		return enough(servers) && !slices.ContainsFunc(yielding, func(rival string) bool { return !slices.Contains(servers, rival) })
 	}
 	if !suffice(targets) {
-		return nil, nil, r.notStored(name, targets)
+		return nil, nil, r.notStored(x.Snapshot, name, targets)
 	}
 	return targets, suffice, nil
 }
@@ -189,25 +188,29 @@ func (r AloneRow) claim(
 	own, others := state.Alone.Copy(name), slices.DeleteFunc(targets, func(server string) bool { return server == name })
 	stored := append(r.swap(ctx, x, others, name, version), name)
 	if !suffice(stored) {
-		return r.notStored(name, stored)
+		return r.notStored(x.Snapshot, name, stored)
 	}
 	if state.Alone.Copy(name) != own || len(r.swap(ctx, x, []string{name}, name, version)) == 0 || !state.Alone.Permits(name) {
-		return r.notStored(name, others)
+		return r.notStored(x.Snapshot, name, others)
 	}
 	return nil
 }
 
-func (r AloneRow) notStored(name string, stored []string) error {
+func (r AloneRow) notStored(s *snapshot.Snapshot, name string, stored []string) error {
 	missing := slices.DeleteFunc(slices.Clone(r.st.env.Servers), func(server string) bool { return slices.Contains(stored, server) })
+	for k, server := range missing {
+		if sv := s.Server(server); sv != nil && sv.Rescue.RefusesWrites {
+			missing[k] += " (" + sv.Rescue.String() + ")"
+		}
+	}
 	return fmt.Errorf("the permission for %s to confirm commits alone cannot be stored on %s", name, strings.Join(missing, " or "))
 }
 
-// writable returns those of some servers whose copy this monitor may write. During a rebuild the write would be lost or in the way.
+// writable returns those of some servers whose copy this monitor may write.
 func (r AloneRow) writable(s *snapshot.Snapshot, servers []string) []string {
 	return slices.DeleteFunc(slices.Clone(servers), func(name string) bool {
 		i := s.Index(name)
-		locked := s.Lockless() || s.Rows[i].ServerLock.State == locks.Self
-		return !locked || !evidence.ShowsAlone(&s.Servers[i]) || s.Servers[i].Rebuilding != "" || r.st.restores.loading(name)
+		return !r.st.acceptsRows(s, i) || !evidence.ShowsAlone(&s.Servers[i]) || r.st.restores.loading(name)
 	})
 }
 
@@ -219,7 +222,7 @@ func (r AloneRow) Spread(ctx context.Context, x *executor.Executor) error {
 // Give is Spread for a server that is about to replicate from the primary. The row is read afresh, as a rebuild may have replaced it.
 func (r AloneRow) Give(ctx context.Context, x *executor.Executor, server string) error {
 	if read := r.Read(ctx, x); !slices.Contains(read, server) || !slices.Contains(read, x.Snapshot.Primary.Current) {
-		return r.notStored(x.Snapshot.Primary.Current, read)
+		return r.notStored(x.Snapshot, x.Snapshot.Primary.Current, read)
 	}
 	return r.copyTo(ctx, x, []string{server})
 }
@@ -257,6 +260,10 @@ func (r AloneRow) End(ctx context.Context, x *executor.Executor) error {
 		default:
 			rest = append(rest, c.On)
 		}
+	}
+	namesSomebody := func(server string) bool { return state.Alone.Copy(server).Names != "" }
+	if !state.Alone.InUse() && !slices.ContainsFunc(r.writable(s, slices.Concat(first, rest)), namesSomebody) {
+		return errors.New("the only copies that are left are outdated, and cannot be written")
 	}
 	for _, servers := range [][]string{first, rest} {
 		if len(r.swap(ctx, x, r.writable(s, servers), "", version)) < len(servers) {

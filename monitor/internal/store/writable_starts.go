@@ -15,20 +15,29 @@ type WritableStartsRow struct {
 	single[map[string]int64]
 	// unsaved were seen while this monitor could not write yet.
 	unsaved map[string]int64
+	// primary has started writable at primaryStart, which is stored once another server has its role.
+	primary      string
+	primaryStart int64
 }
 
-// Observe finds the writable starts of a tick. It leaves out the primary, which may have been opened on purpose.
+// Observe finds the writable starts of a tick. The start of the primary counts only if no other monitor can have opened that
+// server. This monitor opens a server only after it has seen it read-only.
 func (r *WritableStartsRow) Observe(s *snapshot.Snapshot) {
 	if s.Election.Role == election.Secondary { // another monitor may have promoted the server
-		r.unsaved = nil
+		r.unsaved, r.primary = nil, ""
 		return
 	}
+	if r.primary != "" && r.primary != s.Primary.Current {
+		r.note(r.primary, r.primaryStart)
+		r.primary = ""
+	}
 	for i := range s.Previous {
-		if sv := &s.Servers[i]; sv.Name != s.Primary.Current && startedWritable(s, &s.Previous[i], sv) {
-			if r.unsaved == nil {
-				r.unsaved = map[string]int64{}
-			}
-			r.unsaved[sv.Name] = sv.StartTime
+		switch before, sv := &s.Previous[i], &s.Servers[i]; {
+		case !startedWritable(s, before, sv):
+		case sv.Name != s.Primary.Current:
+			r.note(sv.Name, sv.StartTime)
+		case s.Primary.Led && (!answers(before) || before.ReadOnly == topology.No):
+			r.primary, r.primaryStart = sv.Name, sv.StartTime
 		}
 	}
 	if len(r.unsaved) == 0 || s.Election.Role != election.Primary || r.st.Unknown(s) {
@@ -42,10 +51,21 @@ func (r *WritableStartsRow) Observe(s *snapshot.Snapshot) {
 	r.unsaved = nil
 }
 
+func (r *WritableStartsRow) note(server string, startTime int64) {
+	if r.unsaved == nil {
+		r.unsaved = map[string]int64{}
+	}
+	r.unsaved[server] = startTime
+}
+
+// answers includes a primary that has failed although it answers.
+func answers(sv *topology.Server) bool { return sv.Up() || sv.Evidence.Reachable() }
+
 // startedWritable reports whether a server is writable at its first answer after a restart. That answer has to come
 // promptly: after a longer silence, an operator may have opened the server. The uptime includes the crash recovery.
 func startedWritable(s *snapshot.Snapshot, before, sv *topology.Server) bool {
-	if !sv.Up() || !sv.Writable() && !sv.FoundWritable || sv.Rebuilding != "" || before.StartTime == 0 || sv.StartTime == 0 {
+	writable := sv.ReadOnly == topology.No || sv.FoundWritable
+	if !answers(sv) || !writable || sv.Rebuilding != "" || before.StartTime == 0 || sv.StartTime == 0 {
 		return false
 	}
 	prompt := 2*s.Timing.Interval + s.Timing.Timeout
