@@ -26,7 +26,7 @@ func (a Action) MarshalText() ([]byte, error) { return []byte(a.text), nil }
 
 func statement(sql string) Action {
 	return Action{sql + ";", func(ctx context.Context, s *session) error {
-		return s.outwaitLocks(ctx, func(ctx context.Context) error { return s.send(ctx, sql) }, s.verifyRole)
+		return s.outwaitLocks(ctx, func(ctx context.Context) error { return s.send(ctx, sql) }, s.verifyRepeat)
 	}}
 }
 
@@ -76,13 +76,17 @@ var errStopped = errors.New("replication has stopped; see SHOW REPLICA STATUS")
 func verifyNotStopped() Action {
 	return Action{"-- verify that nobody has stopped its replication", func(ctx context.Context, s *session) error {
 		now, err := s.cluster.read(ctx, s.facts.Settings)
-		if err == nil && !slices.EqualFunc(now.Replication, s.facts.Replication, func(is, was topology.Replication) bool {
-			return (is.IO != "No" || was.IO == "No") && (is.SQL != "No" || was.SQL == "No")
-		}) {
+		if err == nil && stoppedSince(s.facts, now) {
 			return errStopped
 		}
 		return err
 	}}
+}
+
+func stoppedSince(planned, now *Facts) bool {
+	return !slices.EqualFunc(now.Replication, planned.Replication, func(is, was topology.Replication) bool {
+		return (is.IO != "No" || was.IO == "No") && (is.SQL != "No" || was.SQL == "No")
+	})
 }
 
 func awaitReplication() Action {

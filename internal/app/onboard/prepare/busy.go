@@ -69,6 +69,24 @@ func (s *session) outwaitLocks(ctx context.Context, attempt, verify func(context
 	})
 }
 
+func (s *session) verifyRepeat(ctx context.Context) error { return s.verifyRole(ctx, s.roleChanging) }
+
+// roleChanging also sees a change of roles that is under way. A demoted primary has no channel until it rejoins, and a
+// promoted replica becomes writable before it loses its channel.
+func (s *session) roleChanging(planned, now *Facts) error {
+	switch err := sourceChanged(planned, now); {
+	case err != nil:
+		return err
+	case s.primary && planned.Writable() && !now.Writable():
+		return fmt.Errorf("it has become read-only, so %w", errFailover)
+	case stoppedSince(planned, now):
+		return fmt.Errorf("its replication has stopped, so %w", errFailover)
+	case !s.primary && !planned.Writable() && now.Writable():
+		return fmt.Errorf("it has become writable, so %w", errFailover)
+	}
+	return nil
+}
+
 func (f *Facts) busy() obstacle {
 	return obstacle{f.Name + " is probably busy " + f.busyWith(), "SHOW PROCESSLIST on " + f.Name + " shows what it is doing"}
 }

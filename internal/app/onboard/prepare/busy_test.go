@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestStatementWaitsForABusyReplica(t *testing.T) {
@@ -51,6 +53,32 @@ func TestStatementWaitsForABusyReplica(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestStatementIsNotRepeatedWhileRolesChange(t *testing.T) {
+	t.Parallel()
+	seal := func(f *Facts) { f.ReadOnly = topology.Yes }
+	for name, x := range map[string]struct {
+		server int
+		change func(planned, now *Facts)
+		want   string
+	}{
+		"the primary stays":         {0, func(_, _ *Facts) {}, ""},
+		"the primary is demoted":    {0, func(_, now *Facts) { seal(now) }, "it has become read-only"},
+		"prepare seals a replica":   {1, func(_, now *Facts) { seal(now) }, ""},
+		"a promotion has begun":     {1, func(_, now *Facts) { now.Replication[0].IO = "No" }, "its replication has stopped"},
+		"it was stopped before":     {1, func(was, now *Facts) { was.Replication[0].SQL, now.Replication[0].SQL = "No", "No" }, ""},
+		"a replica has been opened": {1, func(was, _ *Facts) { seal(was) }, "it has become writable"},
+		"a replica has been moved":  {1, func(_, now *Facts) { now.Replication = from(3) }, "source has changed"},
+	} {
+		planned, now := &stock().s[x.server], &stock().s[x.server]
+		x.change(planned, now)
+		if err := (&session{primary: x.server == 0}).roleChanging(planned, now); x.want == "" {
+			require.NoError(t, err, name)
+		} else {
+			require.ErrorContains(t, err, x.want, name)
+		}
 	}
 }
 

@@ -19,6 +19,8 @@ type session struct {
 	facts   *Facts
 	// patient is true if a statement may wait for a busy server, because no replication thread stays stopped meanwhile.
 	patient bool
+	// primary is true if the plan takes the server for the primary.
+	primary bool
 }
 
 // with gives each use a connection of its own, so that no session setting outlives its step.
