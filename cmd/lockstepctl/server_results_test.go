@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,11 +41,20 @@ func TestCommandsBesideBusyAndStoppedReplicas(t *testing.T) {
 	require.Contains(t, refusal, "without s2 too few replicas would acknowledge")
 	require.Contains(t, server(exitRefused, "remove", "s2"), refusal)
 
+	drained := func() int {
+		return strings.Count(ctl(t, "list", "servers", "--direct", "--config", u.config, "--timeout=1m").stdout, "Drained")
+	}
+	server(exitRefused, slices.Concat([]string{"add", "s2", "--address", s3.Addr(), "--drain"}, u.login)...)
+	require.Zero(t, drained(), "a refused command leaves no drain")
+
 	s3.MustExec(t, s3.ChangeSource(s1.Host(), s1.Port()), "START REPLICA")
 	require.NoError(t, s3.WaitReplicating(t.Context()))
 	s3.MustExec(t, "STOP REPLICA")
 	add := slices.Concat([]string{"add", "s3", "--address", s3.Addr(), "--no-vote", "--promotion=must_not", "--drain"}, u.login)
 	require.Contains(t, server(exitOK, add...), "s3 was added, and gets no readers")
 	require.NoError(t, s3.WaitReplicating(t.Context()))
-	require.Contains(t, ctl(t, "list", "servers", "--direct", "--config", u.config, "--timeout=1m").stdout, "Drained")
+	require.Equal(t, 1, drained())
+	add = slices.Concat([]string{"add", "s2", "--address", s2.Addr(), "--drain"}, u.login)
+	require.Contains(t, server(exitOK, add...), "s2 is a member already, and gets no readers")
+	require.Equal(t, 2, drained())
 }

@@ -46,7 +46,7 @@ type addStep func(*addition, context.Context) error
 
 var (
 	replicaSteps = []addStep{
-		(*addition).drainMember,
+		(*addition).checkDrain,
 		(*addition).endIfReplicating,
 		(*addition).begin,
 		(*addition).endIfNoSourceIsNeeded,
@@ -69,7 +69,7 @@ var (
 		finish(func(m members.Member) string { return m.Name + " is a witness" }),
 	}
 	moveSteps = []addStep{
-		(*addition).drainMember,
+		(*addition).checkDrain,
 		(*addition).begin,
 		(*addition).identifyMoved,
 		(*addition).previewMove,
@@ -102,7 +102,7 @@ func (c *Client) Add(ctx context.Context, server Candidate, in Installer, o Opti
 		}
 	}
 	if err == nil && a.drain {
-		a.mentionDrain()
+		err = a.completeDrain(ctx)
 	}
 	return a.outcome, err
 }
