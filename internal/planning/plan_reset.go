@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/reconcile"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -166,22 +167,22 @@ func (x resetPlanner) checkRelayLogs(s topology.Server) {
 	for _, link := range s.Replication {
 		switch {
 		case s.Name == to.Name:
-			if hasBacklog(s, link) && !appliesAll(link) {
+			if hasBacklog(s, link) && !evidence.AppliesAll(link) {
 				k.doubt("relay_log", "let it apply the relay log first: docs/runbooks/reset.md#relay-logs",
 					"%s has received transactions that it does not apply (received %s, applied %s): they are deleted with its relay log",
 					s.Name, link.Received, s.CurrentPos)
 			}
 		case link.IO == "Yes" && x.fromMember(s, link): // the source has them, and is checked itself
-		case onlyInRelayLog(s, link, to) != "":
+		case evidence.OnlyInRelayLog(s, link, to) != "":
 			k.doubt("relay_log", "name "+s.Name+" instead, or override and lose it",
-				"%s has received %s, which %s lacks", s.Name, onlyInRelayLog(s, link, to), to.Name)
+				"%s has received %s, which %s lacks", s.Name, evidence.OnlyInRelayLog(s, link, to), to.Name)
 		}
 	}
 	if s.Name == to.Name || slices.ContainsFunc(s.Replication, func(l topology.Replication) bool { return x.catchesUp(s, l) }) {
 		return
 	}
 	for _, link := range to.Replication {
-		if id := onlyInRelayLog(to, link, s); id != "" && !x.catchesUp(to, link) {
+		if id := evidence.OnlyInRelayLog(to, link, s); id != "" && !x.catchesUp(to, link) {
 			k.doubt("data_differ", "make it replicate from "+to.Name+" first, or override and rebuild it",
 				"%s would lack %s, which %s has yet to apply", s.Name, id, to.Name)
 		}
@@ -210,7 +211,7 @@ func (x resetPlanner) applyRelayLogs() (steps []Step) {
 	}
 	for _, s := range x.c.Servers {
 		for _, link := range s.Replication {
-			if !takesPart(s) || !appliesAll(link) || s.Name != x.to.Name && x.catchesUp(s, link) {
+			if !takesPart(s) || !evidence.AppliesAll(link) || s.Name != x.to.Name && x.catchesUp(s, link) {
 				continue
 			}
 			// Stopping one of several channels can break the others.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/topology"
-	"github.com/lockstep-ha/lockstep/topology/gtid"
 )
 
 // This file answers what would be lost with a relay log, for the operations that delete one while no failover runs.
@@ -17,35 +17,6 @@ func hasBacklog(s topology.Server, link topology.Replication) bool {
 	return s.Unapplied(&link) > 0 || !link.UsesGTID && link.ReadAhead
 }
 
-// appliesAll reports whether a channel works through its whole relay log without delay.
-func appliesAll(link topology.Replication) bool {
-	return link.SQL == "Yes" && link.Delay == 0 && !link.Until
-}
-
-// willLack names a transaction of a position that a server has neither applied nor is about to apply; "" for none.
-func willLack(s topology.Server, pos gtid.Position) string {
-	for _, link := range s.Replication {
-		if appliesAll(link) {
-			pos = pos.Except(func(id gtid.GTID) bool {
-				last, ok := link.Received.Get(id.Domain)
-				return ok && (last == id || last.Seq > id.Seq)
-			}, link.Received.Set())
-		}
-	}
-	return pos.Except(func(id gtid.GTID) bool {
-		last, _ := s.CurrentPos.Get(id.Domain)
-		return last == id || s.BinlogState.Contains(id)
-	}, s.BinlogState.Set()).First()
-}
-
-// onlyInRelayLog names a transaction that s has received on a channel and not applied, and that keeper will lack; "" for none.
-func onlyInRelayLog(s topology.Server, link topology.Replication, keeper topology.Server) string {
-	if s.Unapplied(&link) == 0 {
-		return ""
-	}
-	return willLack(keeper, link.Received.Without(s.BinlogState))
-}
-
 // checkRelayLogs refuses to delete the relay logs of some channels of server i while they have what the primary lacks.
 func (c Cluster) checkRelayLogs(k *checks, i int, links ...topology.Replication) {
 	s, primary := c.Servers[i], c.Servers[c.Primary]
@@ -53,7 +24,7 @@ func (c Cluster) checkRelayLogs(k *checks, i int, links ...topology.Replication)
 		if direct := c.linkFrom(i, c.Primary); direct != nil && direct.Name == link.Name {
 			continue
 		}
-		if id := onlyInRelayLog(s, link, primary); id != "" {
+		if id := evidence.OnlyInRelayLog(s, link, primary); id != "" {
 			k.doubt("relay_log", "let "+s.Name+" apply its relay log and save what you need (docs/runbooks/errant.md), or override",
 				"%s has received %s from %s and has not applied it, and %s lacks it: it is deleted with the relay log",
 				s.Name, id, link.Address(), primary.Name)

@@ -73,10 +73,12 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 	if err := p.checkIdentities(); err != nil {
 		return Plan{}, err
 	}
-	if err := checkUnattached(n, topology.NewGraph(p.servers).Sources(len(others))); err != nil {
+	graph, lead := topology.NewGraph(p.servers), slices.IndexFunc(others, func(o topology.Server) bool { return o.Name == primary.Name })
+	if err := checkUnattached(n, graph.Sources(len(others))); err != nil {
 		return Plan{}, err
 	}
-	if err := cmp.Or(checkIdleChannels(s, &primary.Server), checkMarks(n, primary)); err != nil {
+	direct := topology.LinkTo(p.servers, graph, lead, len(others))
+	if err := cmp.Or(checkIdleChannels(s, &primary.Server, direct), checkMarks(n, primary)); err != nil {
 		return Plan{}, err
 	}
 	p.facts, p.servers = []Facts{*s, *p.primary}, []topology.Server{s.Server.Server, primary.Server}
@@ -91,7 +93,7 @@ func NewJoinPlan(cfg config.Cluster, n Newcomer, primary inspect.Server, others 
 	p.installClone()
 	partial := acks.Partial(&primary.Server, &s.Server.Server)
 	// A pair that gains a complete server no longer goes on alone, so that server must acknowledge.
-	pair := acks.Partner(others, slices.IndexFunc(others, func(o topology.Server) bool { return o.Name == primary.Name })) >= 0
+	pair := acks.Partner(others, lead) >= 0
 	if p.primary.waitsForReplicas() && !partial && (s.Promotion != topology.MustNot || cfg.Operations.CrossSiteSemiSync || pair) {
 		p.acknowledgers = []*Facts{s, p.primary}
 		p.installPlugins()

@@ -21,6 +21,14 @@ func TestJoinPlan(t *testing.T) {
 			change(r)
 		}
 	}
+	restarted := func(source string) func(*Newcomer) {
+		return stopped(func(r *topology.Replication) { r.Host, r.SourceServerID = source, 0 })
+	}
+	restored := stopped(func(r *topology.Replication) { r.UsesGTID, r.RelayLogUnopened = false, true })
+	withDropIn := func(n *Newcomer) {
+		restored(n)
+		n.Variables["rpl_semi_sync_slave_enabled"] = "ON"
+	}
 	for name, c := range map[string]struct {
 		change  func(*Newcomer)
 		refusal string
@@ -37,6 +45,10 @@ func TestJoinPlan(t *testing.T) {
 		"a clone of a replica":    {stopped(func(r *topology.Replication) { r.RelayLogUnopened = true }), "ALL; SET GLOBAL read_only=1"},
 		"stopped without GTIDs":   {stopped(func(r *topology.Replication) { r.UsesGTID = false }), "a channel without GTIDs"},
 		"with the only copy":      {stopped(func(r *topology.Replication) { r.Received = unique }), "has 7-9-99, which s1 lacks"},
+		"restored without GTIDs":  {restored, "may not match its data; start or repair"},
+		"it would acknowledge":    {withDropIn, "rpl_semi_sync_slave_enabled=OFF there, start or repair"},
+		"a cold copy":             {change: restarted("s1")},
+		"with an unknown backlog": {restarted("s2"), "does not show what its relay log has from s2:3306"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			scene := stock()
@@ -55,6 +67,15 @@ func TestJoinPlan(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNewcomerRestartsWithoutItsChannel(t *testing.T) {
+	n := Newcomer{Facts: stock().s[2]}
+	require.Contains(t, n.RestartAdvice(), "add the lines above and skip_slave_start to its my.cnf")
+	n.Version, n.Flavor = topology.ParseVersion("8.4.3")
+	require.Contains(t, n.RestartAdvice(), "add the lines above and skip_replica_start to its my.cnf")
+	n.Replication = nil
+	require.NotContains(t, n.RestartAdvice(), "skip_")
 }
 
 func TestNewcomerGetsThePluginNamesOfTheCluster(t *testing.T) {

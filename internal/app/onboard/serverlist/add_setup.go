@@ -163,18 +163,18 @@ func (s *setUp) surveyServer(ctx context.Context) (*survey, error) {
 	if err := s.checkCopy(ctx, v); err != nil {
 		return nil, err
 	}
-	return v, s.checkStartup(plan)
+	return v, s.checkStartup(&n, plan)
 }
 
 // checkStartup refuses a server that cannot join as it runs, unless the operator's program restarts it.
-func (s *setUp) checkStartup(plan prepare.Plan) error {
+func (s *setUp) checkStartup(n *prepare.Newcomer, plan prepare.Plan) error {
 	if err := s.saveDropIn(plan); err != nil {
 		return err
 	}
 	switch {
 	case len(plan.Restarts) > 0:
 		s.Report.DropIn(plan.DropIns[0].Text)
-		return cmderr.Refusef("%s needs a restart: add the lines above to its my.cnf, restart it and repeat the command", s.member.Name)
+		return cmderr.Refusef("%s needs a restart: %s", s.member.Name, n.RestartAdvice())
 	case len(plan.Manual) > 0:
 		return cmderr.Refusef("%s No server was changed", strings.Join(plan.Manual, " "))
 	}
