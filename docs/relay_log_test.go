@@ -28,7 +28,7 @@ const (
 var needNoPrecaution = map[string]string{
 	"docs/runbooks/relay-log.md: Applying a relay log":                  "it is the precaution",
 	"docs/special/point-in-time.md: 1. Pause, and save the binary logs": "the primary's binary logs are saved before anything is deleted",
-	"docs/special/point-in-time.md: 3. Replay the binary logs":          "the restored servers have no channel",
+	"docs/special/point-in-time.md: 3. Replay the binary logs":          "the commands refuse a server that has a channel",
 	"docs/special/restoring.md: After restoring a backup":               "the restore has already replaced the relay log",
 	"docs/start/production.md: 7. Try a switchover and a failover":      "it stops the primary",
 	"deploy/rebuild/mariadb-backup.sh":                                  byLockstep,

@@ -58,7 +58,12 @@ func (u *tutorial) sql(server, statements string) string {
 func (u *tutorial) refused(page, heading string) string {
 	u.t.Helper()
 	blocks := u.procedure(page, heading, "\n## ")
-	return u.run("set +e; exec 2>&1\n" + blocks[len(blocks)-1][2] + "[ $? != 0 ]")
+	return u.failure(blocks[len(blocks)-1])
+}
+
+func (u *tutorial) failure(block []string) string {
+	u.t.Helper()
+	return u.run("set +e; exec 2>&1\n" + block[2] + "[ $? != 0 ]")
 }
 
 // haveRows requires that the replicas catch up, and that every server then has these rows in app.t.
@@ -102,6 +107,10 @@ func TestGuideOnMySQL(t *testing.T) {
 	u.sql("s3", "SET PERSIST max_binlog_size=8388608")
 	u.run("chmod 751 s3/data; mv backup.tar whole.tar; head -c 1000000 whole.tar >backup.tar")
 	u.followBlocks(backups, u.procedure(backups, "## Restoring a server", "\n## ")[:1])
+	u.run("mv s3/conf.d/zz-lockstep.cnf drop-in")
+	require.Contains(t, u.refused(backups, "## Restoring a server"), "my.cnf does not set super-read-only")
+	u.haveRows("1,2,3")
+	u.run("mv drop-in s3/conf.d/zz-lockstep.cnf")
 	require.Contains(t, u.refused(backups, "## Restoring a server"), "Unexpected EOF")
 	require.Contains(t, u.run("lockstepctl list servers"), "Maintenance")
 	u.run("test -e s3/replaced.*/app/t.ibd; mv whole.tar backup.tar")
@@ -112,7 +121,12 @@ func TestGuideOnMySQL(t *testing.T) {
 	// If this event ran during the replay, each server would have transactions of its own.
 	u.sql("s1", "CREATE TABLE app.ticks (id SERIAL); CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.ticks VALUES ()")
 	u.sql("s1", "FLUSH BINARY LOGS; INSERT INTO app.t VALUES (4); DELETE FROM app.t; FLUSH BINARY LOGS; INSERT INTO app.t VALUES (5)")
-	u.follow(recovery, "## 1.", "## 3.")
+	u.follow(recovery, "## 1.", "## 2.")
+	u.run("mv purged noted; touch purged")
+	require.Contains(t, u.failure(u.procedure(recovery, "## 2.", "## 3.")[0]), "purged is missing or empty")
+	require.Contains(t, u.refused(recovery, "## 3."), "purged is missing or empty")
+	u.run("mv noted purged")
+	u.follow(recovery, "## 2.", "## 3.")
 	mistake := u.run(`mysqlbinlog -v binlogs/* |
 		awk -F "'" '/GTID_NEXT/ { id = $2 } /^### DELETE FROM .app.\..t.$/ { printf "%s", id; exit }'`)
 	require.Contains(t, u.refused(recovery, "## 1."), "File exists", "a second run must not overwrite the saved logs")
@@ -121,6 +135,9 @@ func TestGuideOnMySQL(t *testing.T) {
 	u.run("echo " + mistake + " >mistake; mv purged none-purged; cp mistake purged")
 	require.Contains(t, u.refused(recovery, "## 3."), "the logs do not reach back")
 	u.run("mv none-purged purged")
+	u.sql("s1", "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=3402")
+	require.Contains(t, u.refused(recovery, "## 3."), "s1 is a replica")
+	u.sql("s1", "RESET REPLICA ALL")
 	u.follow(recovery, "## 3.", "## 4.")
 	for _, s := range []string{"s1", "s2", "s3"} {
 		require.Equal(suite.Safety(t), "1\t0", u.sql(s, "SELECT @@super_read_only, COUNT(*) FROM mysql.slave_master_info"), s)

@@ -16,6 +16,7 @@ ssh() {
 # The MySQL of the tests has no client.
 mysql() { mariadb "$@"; }
 mariadb() { command mariadb --no-defaults -uroot -S "$host/sock" "$@"; }
+mysqld() { command mysqld --defaults-file="$PWD/$host/my.cnf" --datadir="$PWD/$host/data" "$@"; }
 mariadb-backup() { command mariadb-backup --no-defaults -S "$PWD/$host/sock" --datadir="$PWD/$host/data" "$@"; }
 mariadb-binlog() { command mariadb-binlog --no-defaults "$@"; }
 
