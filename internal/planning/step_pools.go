@@ -117,6 +117,10 @@ func pooledClients(ctx context.Context, c Cluster, s Servers, server string) ([]
 // poll sends at most one batch, so that the monitor goes on watching the servers.
 func (e endPools) poll(x *execution) result {
 	p := &x.run.pools
+	// A MySQL server can miss probes while it starts its first channel.
+	if s := x.server(); s.Evidence == topology.TimedOut && !x.late && x.c.hasWritablePrimary() {
+		return waitFor(s.Name + " does not answer")
+	}
 	err := p.obstacle(x)
 	switch {
 	case err != nil:

@@ -34,6 +34,8 @@ type pooled struct {
 	emoji int
 	// running is the work that the plan knows of.
 	running []workload.Client
+	// answersAt ends a stall of s1.
+	answersAt time.Duration
 }
 
 func newPooled(t testing.TB, users map[uint64]string) *pooled {
@@ -103,6 +105,9 @@ func (p *pooled) switchover(meanwhile func()) (*Run, operation.StepRecord) {
 		run.Plan.last = forced.last
 	}
 	for !run.Ended() {
+		if p.answersAt != 0 && p.at >= p.answersAt {
+			p.server("s1").Evidence = topology.Answered
+		}
 		c := p.look()
 		if run.Turned() {
 			c = c.withPrimary("s2")
@@ -174,6 +179,15 @@ func TestAPausedDumpIsNoPool(t *testing.T) {
 	require.Equal(t, map[uint64]string{12: "app"}, p.users)
 	require.Equal(t, "1 killed: app@web; still connected (a dump): app@web", last.Detail)
 	require.Empty(t, run.Record.Warnings)
+}
+
+func TestPoolsAreKilledAfterAStall(t *testing.T) {
+	t.Parallel()
+	for stall, survivors := range map[time.Duration]int{poolsLimit / 3: 0, time.Hour: 1} {
+		p := newPooled(t, map[uint64]string{11: "app"})
+		p.switchover(func() { p.server("s1").Evidence, p.answersAt = topology.TimedOut, p.at+stall })
+		require.Len(t, p.users, survivors, stall)
+	}
 }
 
 func TestWhenNoPoolIsKilled(t *testing.T) {
