@@ -36,6 +36,6 @@ func (c *Client) Remove(ctx context.Context, name string, o Options) (*Outcome, 
 func (c *change) previewRemoval(name string) (*Outcome, error) {
 	l := c.Members().Without(name)
 	return c.preview(members.Request{Action: members.Remove, Server: members.Member{Name: name}},
-		"take the vote of "+name+" away, drain it and end its replication",
+		"drain "+name+", take its vote away if it has one, and end its replication",
 		fmt.Sprintf("remove it from all monitors, which leaves servers: %d, votes: %d", len(l.Servers), len(l.Voters())))
 }
