@@ -22,6 +22,8 @@ const (
 	// poolPasses is how often a connection is looked at, because that of a busy pool is idle only between two requests.
 	poolPasses = 3
 	poolsLimit = 30 * time.Second
+	// poolsStall is how long the former primary may miss probes, as MySQL can while it starts its first channel.
+	poolsStall = 10 * time.Second
 )
 
 // endPools is the kind of step that kills the idle connections of applications on a former primary. A pool that has found
@@ -37,7 +39,7 @@ type endPools struct {
 // endPoolsOn returns Plan.last for a former primary, given the work that is known to run there. It is empty if the listing at the
 // start would prolong an outage.
 func (c Cluster) endPoolsOn(s topology.Server, running []workload.Client) []Step {
-	if !c.hasWritablePrimary() || c.commitsHang(c.Servers[c.Primary].Name) != "" {
+	if !c.takesWrites() {
 		return nil
 	}
 	end := endPools{dialect: dialect.Of(s)}
@@ -48,6 +50,10 @@ func (c Cluster) endPoolsOn(s topology.Server, running []workload.Client) []Step
 	}
 	after := "pools that have found " + s.Name + " by a name connect again"
 	return []Step{newStep("kill idle connections", s.Name, poolsLimit, after, end).asOptional()}
+}
+
+func (c Cluster) takesWrites() bool {
+	return c.hasWritablePrimary() && c.commitsHang(c.Servers[c.Primary].Name) == ""
 }
 
 // endPoolsAtRejoin returns Plan.last for a rejoin. Only a failed primary that has not restarted still has its clients.
@@ -117,8 +123,9 @@ func pooledClients(ctx context.Context, c Cluster, s Servers, server string) ([]
 // poll sends at most one batch, so that the monitor goes on watching the servers.
 func (e endPools) poll(x *execution) result {
 	p := &x.run.pools
-	// A MySQL server can miss probes while it starts its first channel.
-	if s := x.server(); s.Evidence == topology.TimedOut && !x.late && x.c.hasWritablePrimary() {
+	s := x.server()
+	stalls := s.Evidence == topology.TimedOut && x.s.Now()-x.lane.attempt.began < poolsStall
+	if stalls && x.c.takesWrites() { // the repairs of hanging commits wait for the end of the operation
 		return waitFor(s.Name + " does not answer")
 	}
 	err := p.obstacle(x)

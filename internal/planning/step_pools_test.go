@@ -183,7 +183,7 @@ func TestAPausedDumpIsNoPool(t *testing.T) {
 
 func TestPoolsAreKilledAfterAStall(t *testing.T) {
 	t.Parallel()
-	for stall, survivors := range map[time.Duration]int{poolsLimit / 3: 0, time.Hour: 1} {
+	for stall, survivors := range map[time.Duration]int{poolsStall / 2: 0, 2 * poolsStall: 1} {
 		p := newPooled(t, map[uint64]string{11: "app"})
 		p.switchover(func() { p.server("s1").Evidence, p.answersAt = topology.TimedOut, p.at+stall })
 		require.Len(t, p.users, survivors, stall)
