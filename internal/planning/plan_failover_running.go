@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -34,26 +33,16 @@ func (f *failoverPlanner) fenceOldPrimary() []Step {
 	reversible := from.Evidence == topology.WriteFailed && (f.r.Automatic || f.interruptsWrites())
 	kill := killClients("kill client connections", from, "open client transactions on "+from.Name+" cannot commit later")
 	if from.Flavor == topology.MariaDB && from.Evidence == topology.WriteFailed && f.onlyReplicasConfirm() {
-		kill.action = killIfReadOnly{action: kill.action}
+		kill.action = killIfReadOnly{kill.action}
 	}
 	seal := newSetReadOnly(f.c, from).reversibleIf(reversible).step(from.Name).asOptional()
-	if from.Rescue.On() {
-		return f.fenceInRescueMode(seal, kill)
-	}
-	return []Step{seal, kill}
-}
-
-// fenceInRescueMode spares the sessions that may be saving the data. No fence command runs either, so read_only has to take effect:
-// even a server whose InnoDB refuses writes accepts them for other engines. Stuck commits could block read_only for good, so the
-// failover then goes on with the usual kill, as does a forced one.
-func (f *failoverPlanner) fenceInRescueMode(seal, kill Step) []Step {
-	from, d := f.from, dialect.Of(f.from)
+	// Without the kill, which could end the saving of the data, read_only has to take effect: the server still accepts writes for
+	// other engines than InnoDB. A server that accepts all writes gets the kill, because some clients can bypass read_only.
 	mayStayWritable := from.ReadOnly != topology.Yes && (from.Evidence == topology.WriteFailed || f.r.Force)
-	seal.optional = mayStayWritable || from.ReadOnly == topology.Yes
-	if from.Rescue.RefusesWrites && !mayStayWritable { // no transaction has anything to commit
+	if from.Rescue.RefusesWrites && !mayStayWritable {
+		seal.optional = from.ReadOnly == topology.Yes
 		return []Step{seal}
 	}
-	kill.action = killIfReadOnly{action: killSessions{d, uncommitted, d.OpenTransactions}, otherwise: kill.action}
 	return []Step{seal, kill}
 }
 
@@ -64,19 +53,7 @@ func (f *failoverPlanner) onlyReplicasConfirm() bool {
 
 // killIfReadOnly is the kind of step that kills the clients of a MariaDB primary only if no commit is running there. A killed
 // commit that waits for the binary log skips its wait for an acknowledgement later, for every client that joins its group.
-type killIfReadOnly struct {
-	action
-	// otherwise, if set, is done on a server that is still writable.
-	otherwise action
-}
-
-func (k killIfReadOnly) describe() (text, undo string) {
-	if text, undo = k.action.describe(); k.otherwise != nil {
-		other, _ := k.otherwise.describe()
-		text += "; if the server is still writable, " + other
-	}
-	return text, undo
-}
+type killIfReadOnly struct{ action }
 
 func (k killIfReadOnly) poll(x *execution) result {
 	switch s := x.server(); {
@@ -84,8 +61,6 @@ func (k killIfReadOnly) poll(x *execution) result {
 		return done("connections could not be listed: " + s.Why())
 	case s.SeenAt < x.lane.attempt.began:
 		return waitFor(s.Name + " has not answered since")
-	case s.ReadOnly != topology.Yes && k.otherwise != nil:
-		return k.otherwise.poll(x)
 	case s.ReadOnly != topology.Yes:
 		return done("none is killed, because that would confirm the commits that are still running")
 	}

@@ -130,7 +130,8 @@ func (s *server) saveData() *session {
 	return s.backup
 }
 
-func TestFailoverSparesTheReadersOfAPrimaryInRescueMode(t *testing.T) {
+// A client that bypasses read_only would otherwise go on writing there.
+func TestFailoverDisconnectsAPrimaryThatWritesInRescueMode(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []topology.Rescue{{}, rescueWithWrites} {
 		c := looping(t)
@@ -145,21 +146,21 @@ func TestFailoverSparesTheReadersOfAPrimaryInRescueMode(t *testing.T) {
 			c.pass(25 * time.Second)
 		}
 		require.Nil(t, c.w.failed)
-		require.Equal(t, mode.On(), dump.alive)
+		require.False(t, dump.alive)
 	}
 }
 
-func TestMinoritySparesTheReadersOfAPrimaryInRescueMode(t *testing.T) {
+func TestMinorityDisconnectsOnlyAPrimaryThatTakesWrites(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []topology.Rescue{{}, rescueWithWrites} {
+	for _, mode := range []topology.Rescue{{}, rescueWithWrites, rescueWithoutWrites} {
 		c := scripted(t, func(o *Options) { o.FenceMinority, o.SemiSync = true, false })
 		p := c.servers[0]
+		c.split(1<<p.index|1<<(len(c.servers)+c.leader().index), time.Hour)
 		p.rescue = mode
 		dump := p.saveData()
-		c.split(1<<p.index|1<<(len(c.servers)+c.leader().index), time.Hour)
 		c.pass(30 * time.Second)
-		require.True(t, p.readOnly)
-		require.Equal(t, mode.On(), dump.alive)
+		require.Equal(t, !mode.RefusesWrites, p.readOnly)
+		require.Equal(t, mode.RefusesWrites, dump.alive)
 	}
 }
 
