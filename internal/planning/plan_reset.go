@@ -143,7 +143,7 @@ func (x resetPlanner) aheadOnlyForNow(s topology.Server) bool {
 
 func (x resetPlanner) lags(s topology.Server) bool {
 	return slices.ContainsFunc(s.Replication, func(l topology.Replication) bool {
-		return time.Duration(l.Seconds)*time.Second > x.b.p.SwitchoverTimeout
+		return float64(l.Seconds) > x.b.p.SwitchoverTimeout.Seconds()
 	})
 }
 
