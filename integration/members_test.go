@@ -101,12 +101,9 @@ func TestServerListChanges(t *testing.T) {
 	require.Contains(t, succeeds(add(3)...), "s4 was added; servers: 4, votes: 4")
 	require.Contains(t, succeeds(add(3)...), "s4 is a member already")
 	c.Servers[4].MustExec(t, "STOP SLAVE SQL_THREAD")
-	suite.Eventually(t, func(t testing.TB) bool {
-		r := server(t, append(add(4), "--wait-timeout=2s")...)
-		return strings.Contains(r.Stderr, "the replication of s5 is stopped; run START SLAVE")
-	}, 2*time.Minute, poll)
-	c.Servers[4].MustExec(t, "START SLAVE")
-	succeeds(add(4)...)
+	require.Contains(t, succeeds(add(4)...), "s5 was added; servers: 5, votes: 5")
+	require.Equal(t, "ON", c.Servers[4].MustQuery(t,
+		"SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'Slave_running'"), "a stopped server is rejoined")
 	succeeds("remove", "s2")
 	succeeds("remove", "s3")
 	for _, m := range []running{a, b, p} {
