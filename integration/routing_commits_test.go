@@ -135,16 +135,26 @@ func TestRoutingKilledCommits(t *testing.T) {
 		var mu sync.Mutex
 		var wg sync.WaitGroup
 		results := map[string]error{}
-		for source, r := range routers {
-			for way, commit := range waysToCommit {
+		begin := func(way string) {
+			for source, r := range routers {
 				wg.Go(func() {
-					err := commit(t.Context(), r)
+					err := waysToCommit[way](t.Context(), r)
 					mu.Lock()
 					defer mu.Unlock()
 					results[source+", "+way] = err
 				})
 			}
 		}
+		// A procedure must not lead the group: the KILL would also fail its next statement, so that no success is reported.
+		for way := range waysToCommit {
+			if way != "CALL" {
+				begin(way)
+			}
+		}
+		waiting := fmt.Sprintf("SELECT COUNT(*) >= %d FROM information_schema.PROCESSLIST "+
+			"WHERE user = '%s' AND command <> 'Sleep' AND time_ms > 50", commits-len(routers), testdb.AppUser)
+		suite.Eventually(t, func(t testing.TB) bool { return primary.MustQuery(t, waiting) == "1" }, time.Minute, 10*time.Millisecond)
+		begin("CALL")
 		meanwhile()
 		wg.Wait()
 		return results
