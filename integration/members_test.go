@@ -103,7 +103,7 @@ func TestServerListChanges(t *testing.T) {
 	c.Servers[4].MustExec(t, "STOP SLAVE SQL_THREAD")
 	require.Contains(t, succeeds(add(4)...), "s5 was added; servers: 5, votes: 5")
 	require.Equal(t, "ON", c.Servers[4].MustQuery(t,
-		"SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'Slave_running'"), "a stopped server is rejoined")
+		"SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'Slave_running'"), "s5 was rejoined")
 	succeeds("remove", "s2")
 	succeeds("remove", "s3")
 	for _, m := range []running{a, b, p} {
