@@ -1,8 +1,4 @@
-// Package portbench compares the write port with HAProxy in TCP mode, and measures what protection costs writers:
-//
-//	go test -run '^$' -bench WritePort -benchtime 1x -v ./integration/portbench
-//	go test -run '^$' -bench Writes -benchtime 1x ./integration/portbench
-package portbench
+package bench
 
 import (
 	"database/sql/driver"
@@ -10,10 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -28,7 +20,6 @@ const (
 	rounds          = 5
 	roundSeconds    = 2
 	idleConnections = 5000
-	user, password  = "bench", "bench-secret"
 )
 
 const lockstepConfig = `[http]
@@ -81,10 +72,10 @@ func throughput(b *testing.B, proxies [2]proxy, threads int) {
 	var ratios []float64
 	for round := range rounds {
 		for _, i := range []int{round % 2, 1 - round%2} {
-			before := proxies[i].cpuMicroseconds(b)
+			before := processCPU(b, proxies[i].pid)
 			out := sysbench(b, "oltp_point_select", proxies[i].port, fmt.Sprint("--threads=", threads), fmt.Sprint("--time=", roundSeconds), "run")
 			rates[i] = append(rates[i], number(b, out, `queries:\s+\d+\s+\(([\d.]+)`))
-			costs[i] = append(costs[i], (proxies[i].cpuMicroseconds(b)-before)/number(b, out, `queries:\s+(\d+)`))
+			costs[i] = append(costs[i], float64((processCPU(b, proxies[i].pid)-before).Microseconds())/number(b, out, `queries:\s+(\d+)`))
 		}
 		ratios = append(ratios, rates[0][round]/rates[1][round])
 	}
@@ -105,7 +96,7 @@ func (p proxy) idle(b *testing.B) {
 		b.Cleanup(func() { _ = c.Close() })
 	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(number(b, p.proc(b, "status"), `VmHWM:\s+(\d+)`)*1024/1e6, "MB")
+	b.ReportMetric(peakMB(b, p.pid), "MB")
 }
 
 func start(b *testing.B, program, flag, config string, server *testdb.Server) proxy {
@@ -131,36 +122,3 @@ func (p proxy) await(b *testing.B) {
 func (p proxy) connect() (driver.Conn, error) {
 	return mysql.MySQLDriver{}.Open(fmt.Sprintf("%s:%s@tcp(127.0.0.1:%d)/", user, password, p.port))
 }
-
-func (p proxy) proc(b *testing.B, file string) string {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", p.pid, file))
-	require.NoError(b, err)
-	return string(text)
-}
-
-// cpuMicroseconds adds user and system time, which Linux reports in hundredths of a second.
-func (p proxy) cpuMicroseconds(b *testing.B) float64 {
-	fields := strings.Fields(p.proc(b, "stat"))
-	return (number(b, fields[13], `(\d+)`) + number(b, fields[14], `(\d+)`)) * 1e4
-}
-
-func sysbench(b *testing.B, workload string, port int, args ...string) string {
-	return output(b, testdb.Program(b, "sysbench", "sysbench"), append([]string{workload, "--mysql-host=127.0.0.1",
-		fmt.Sprint("--mysql-port=", port), "--mysql-user=" + user, "--mysql-password=" + password, "--mysql-db=app"}, args...)...)
-}
-
-func output(b *testing.B, program string, args ...string) string {
-	out, err := exec.Command(program, args...).CombinedOutput()
-	require.NoError(b, err, string(out))
-	return string(out)
-}
-
-func number(b *testing.B, text, pattern string) float64 {
-	match := regexp.MustCompile(pattern).FindStringSubmatch(text)
-	require.NotNil(b, match, text)
-	n, err := strconv.ParseFloat(match[1], 64)
-	require.NoError(b, err)
-	return n
-}
-
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

@@ -1,16 +1,13 @@
-package portbench
+package bench
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -31,58 +28,27 @@ type route struct {
 	group groupCommit
 }
 
-// writeBench is three servers with their data on disk, where flushes cost what they do in production.
-type writeBench struct {
-	*testdb.Cluster
-	tree binaries.Tree
-}
+// writeBench compares ways of writing to a cluster.
+type writeBench struct{ *cluster }
 
 // BenchmarkWrites measures what semi-sync, the write port and max_catch_up cost in sysbench's oltp_write_only.
 // commits/s is what the clients see. replicated/s also counts the time until both replicas have applied it all.
 func BenchmarkWrites(b *testing.B) {
 	testdb.Program(b, "sysbench", "sysbench")
-	w := writeBench{tree: binaries.Current(b), Cluster: testdb.NewCluster(b, 3, testdb.ClusterOptions{Dir: b.TempDir(), Server: testdb.Options{
-		Backend: testdb.BackendProcess, Accounts: []testdb.Account{{User: user, Password: password, Grants: []string{"ALL ON app.*"}}},
-		ExtraArgs: []string{"--innodb-buffer-pool-size=128M", "--innodb-log-buffer-size=16M", "--loose-innodb-log-file-size=96M",
-			"--loose-innodb-redo-log-capacity=100M", "--relay-log-recovery=OFF"},
-	}})}
-	direct, port := w.Primary().Port(), testdb.FreePort(b)
+	w := writeBench{replicating(b, 3)}
+	direct := w.Primary().Port()
 	sysbench(b, "oltp_write_only", direct, "--table-size=20000", "prepare")
 	w.compare(b, route{name: "asynchronous", port: direct})
 
-	config := w.prepare(b, port)
-	daemon := w.serve(b, config, port)
+	w.prepare(b)
+	w.serve(b, w.config)
+	port := w.writePort
 	w.compare(b, route{name: "prepared", port: direct}, route{name: "port", port: port},
 		route{"group=4,500µs", direct, groupCommit{4, 500}}, route{"group=12,2ms", direct, groupCommit{12, 2000}})
 	w.overload(b, "unlimited", port)
-	daemon.Stop()
-	w.serve(b, strings.Replace(config, "[cluster.main]\n", "[cluster.main]\n"+catchUpLimit+"\n", 1), port)
+	w.daemon.Stop()
+	w.serve(b, strings.Replace(w.config, "[cluster.main]\n", "[cluster.main]\n"+catchUpLimit+"\n", 1))
 	w.overload(b, "max_catch_up=3s", port)
-}
-
-// prepare runs init and prepare, and returns the configuration.
-func (w writeBench) prepare(b *testing.B, port int) string {
-	dir := b.TempDir()
-	secret, file := filepath.Join(dir, "admin.password"), filepath.Join(dir, "lockstep.toml")
-	require.NoError(b, os.WriteFile(secret, []byte(password), 0o600))
-	w.Primary().MustExec(b, "CREATE USER admin IDENTIFIED BY '"+password+"'", "GRANT ALL ON *.* TO admin WITH GRANT OPTION")
-	require.NoError(b, w.WaitSync(b.Context()))
-	ctl := func(args ...string) string {
-		r := binaries.Run(b, w.tree.Ctl(), append(args, "--timeout", "1m", "--user", "admin", "--password-file", secret)...)
-		require.Zero(b, r.Code, "%s%s", r.Stdout, r.Stderr)
-		return r.Stdout
-	}
-	config := strings.NewReplacer(`:4006"`, fmt.Sprintf(`:%d"`, port), `:4008"`, fmt.Sprintf(`:%d"`, testdb.FreePort(b))).
-		Replace(ctl("init", "--from", w.Primary().Addr(), "--secrets", dir))
-	require.NoError(b, os.WriteFile(file, []byte(config), 0o600))
-	ctl("prepare", "--apply", "--config", file, "--drop-ins", dir)
-	return config
-}
-
-func (w writeBench) serve(b *testing.B, config string, port int) *binaries.Daemon {
-	daemon := w.tree.Start(b, config)
-	proxy{name: "lockstepd", port: port}.await(b)
-	return daemon
 }
 
 // compare takes turns among some routes, so that a drift of the machine's speed favors none, and reports the medians.
