@@ -5,7 +5,10 @@
 // hexadecimal literal with X'%x'. None of them escapes the wildcards of LIKE and GRANT.
 package sqlquote
 
-import "strings"
+import (
+	"bytes"
+	"strings"
+)
 
 // Identifier quotes the name of a schema, table, column or the like. It is right in every sql_mode.
 func Identifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
@@ -29,6 +32,9 @@ func Backslashed(text string) string { return "'" + backslashed.Replace(text) + 
 // AppendBinary appends a quoted value to out. It is for bulk data: it escapes only quotes and backslashes, and makes no copy.
 func AppendBinary(out, value []byte) []byte {
 	out = append(out, '\'')
+	if bytes.IndexByte(value, '\'') < 0 && bytes.IndexByte(value, '\\') < 0 { // many times faster than the loop
+		return append(append(out, value...), '\'')
+	}
 	for _, b := range value {
 		if b == '\'' || b == '\\' {
 			out = append(out, '\\')
