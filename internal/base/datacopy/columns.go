@@ -68,8 +68,16 @@ func (c column) lossyDefault() bool {
 	return short && lossy(c.initial) || c.kind == "float" && c.initial != "0"
 }
 
-// temporary is the name of the session's temporary table.
-const temporary = "mysql.lockstep_incoming"
+// printsExactly reports whether SHOW CREATE TABLE has the true type and default.
+func (c column) printsExactly() bool {
+	return !lossy(c.declared) && !lossy(c.initial) && !c.lossyDefault()
+}
+
+// temporaryTable is the session's temporary table, and temporary its name in a statement.
+var (
+	temporaryTable = object{"mysql", "lockstep_incoming"}
+	temporary      = temporaryTable.String()
+)
 
 func createTemporary(columns string, from object) string {
 	return "CREATE OR REPLACE TEMPORARY TABLE " + temporary + " ENGINE=MyISAM SELECT " + columns + " FROM " + from.String() + " LIMIT 0"

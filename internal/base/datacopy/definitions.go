@@ -116,8 +116,12 @@ func (d *Dump) readTriggers(ctx context.Context, donor *session) error {
 
 // create returns the statements that create the table under a name.
 func (t *table) create(name object, body string) []string {
+	return t.withSettings("CREATE TABLE " + name.String() + body)
+}
+
+func (t *table) withSettings(create string) []string {
 	return []string{fmt.Sprintf("SET NAMES utf8mb4, max_heap_table_size=GREATEST(@@global.max_heap_table_size, %d)", t.heap),
-		"CREATE TABLE " + name.String() + body, rowSettings}
+		create, rowSettings}
 }
 
 func (f definition) settings() string {

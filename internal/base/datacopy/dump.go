@@ -14,7 +14,8 @@ import (
 //  1. Read. Under a global read lock, it notes the GTID position, reads what a snapshot does not cover, and starts a snapshot.
 //  2. Try. Each table is created with its triggers in the target's trialSchema, and its columns are compared. It is filled with a
 //     sample of its rows, or with all rows if it is a MEMORY table or has generated columns. Those are tried in the donor's time zone
-//     and in UTC. The trial cannot foresee a full disk, or duplicates that unique_checks=0 has let in.
+//     and in UTC. A temporary table stands in for a plain one. The trial cannot foresee a full disk, or duplicates that
+//     unique_checks=0 has let in.
 //  3. Delete. The target loses its clients, channels and GTIDs, and only then its databases, so it never claims a transaction that
 //     it lacks. The tables state, members and history stay, as do stray files, the server's own directories and the monitors' sessions.
 //  4. Load and compare, outside the binary log. Events arrive disabled, as on any replica.
@@ -86,6 +87,9 @@ func (d *Dump) read(ctx context.Context) error {
 		return err
 	}
 	defer donor.close()
+	if err := donor.widenReads(ctx); err != nil {
+		return err
+	}
 	steps := []func(context.Context, *session) error{d.checkLogging, d.checkAlike, d.lockAtPosition, d.readPosition, d.readDefinitions}
 	for _, step := range steps {
 		if err := step(ctx, donor); err != nil {

@@ -25,7 +25,7 @@ func (d *Dump) Replace(ctx context.Context) error {
 // accounts and the routines, which are in the system tables.
 func (d *Dump) replace(ctx context.Context) error {
 	d.report("delete", -1, "")
-	if err := inOrder(ctx, d.forgetReplication, d.deleteData, d.loadSystem, d.createSchemas, d.loadTables); err != nil {
+	if err := inOrder(ctx, d.forgetReplication, d.deleteData, d.loadSystem, d.createSchemas, d.createTables, d.loadTables); err != nil {
 		return err
 	}
 	if err := createViews(ctx, d.target, d.views); err != nil {
@@ -39,8 +39,7 @@ func (d *Dump) stageSystem(ctx context.Context, t *table, chunks []chunk) error 
 	if err := d.target.exec(ctx, "CREATE OR REPLACE TEMPORARY TABLE "+temporary+" LIKE "+t.String()); err != nil {
 		return err
 	}
-	schema, name, _ := strings.Cut(temporary, ".")
-	return d.loadRows(ctx, t, object{schema, name}, chunks, func(chunk) {})
+	return d.loadRows(ctx, t, temporaryTable, chunks)
 }
 
 // HostAccounts are the local accounts that packages and container images create, with a password that is stored on that
@@ -54,7 +53,7 @@ func (d *Dump) replaceSystem(ctx context.Context, t *table) error {
 		if err := d.target.exec(ctx, "DELETE FROM "+t.String()); err != nil {
 			return err
 		}
-		return d.loadRows(ctx, t, t.object, t.chunks, func(chunk) {})
+		return d.loadRows(ctx, t, t.object, t.chunks)
 	}
 	if err := d.stageSystem(ctx, t, t.chunks); err != nil {
 		return err
@@ -97,7 +96,7 @@ func (d *Dump) createSchemas(ctx context.Context) error {
 	return d.target.exec(ctx, append(statements, rowSettings)...)
 }
 
-func (d *Dump) loadTables(ctx context.Context) error {
+func (d *Dump) createTables(ctx context.Context) error {
 	var statements []string
 	for _, t := range d.tables { // a MERGE table names the parts in its own schema without that schema
 		statements = append(append(statements, "USE "+sqlquote.Identifier(t.schema)), t.create(t.object, t.body)...)
@@ -105,13 +104,27 @@ func (d *Dump) loadTables(ctx context.Context) error {
 	if err := d.target.define(ctx, append(statements, rowSettings)...); err != nil {
 		return fmt.Errorf("cannot create the tables %w", err)
 	}
-	var loaded int64
-	progress := func(c chunk) {
-		loaded += c.size
-		d.report("load", 100*float64(loaded)/float64(d.spool.size), "")
+	return nil
+}
+
+// chunksPerCommit saves most flushes of the redo log, and keeps the rollback of an interrupted load short.
+const chunksPerCommit = 32
+
+func (d *Dump) loadTables(ctx context.Context) error {
+	if err := d.target.exec(ctx, "SET autocommit=0, completion_type=NO_CHAIN"); err != nil {
+		return err
+	}
+	var size, chunks int64
+	loaded := func(c chunk) error {
+		size, chunks = size+c.size, chunks+1
+		d.report("load", 100*float64(size)/float64(d.spool.size), "")
+		if chunks%chunksPerCommit != 0 {
+			return nil
+		}
+		return d.target.exec(ctx, "COMMIT")
 	}
 	for _, t := range d.tables {
-		if err := d.loadRows(ctx, t, t.object, t.chunks, progress); err != nil {
+		if err := d.loadRowsWith(ctx, t, t.object, t.chunks, loaded); err != nil {
 			return fmt.Errorf("cannot load %s: %w", t, err)
 		}
 		for _, g := range t.triggers { // they must not see the rows arrive
@@ -120,5 +133,5 @@ func (d *Dump) loadTables(ctx context.Context) error {
 			}
 		}
 	}
-	return nil
+	return d.target.exec(ctx, "COMMIT", "SET autocommit=1")
 }

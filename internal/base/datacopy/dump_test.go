@@ -83,6 +83,9 @@ var oddities = [][2]string{
 		"SELECT * FROM months; SHOW CREATE VIEW checked; SET NAMES latin1; SELECT * FROM years"},
 	{"CREATE TABLE files (p TEXT); CREATE TRIGGER `each row` /* each row */ BEFORE INSERT ON files FOR each -- it's\n row " +
 		`SET NEW.p=REPLACE(NEW.p, '\\', '/')`, `INSERT INTO files VALUES ('a\\b'); SELECT * FROM files`},
+	{"CREATE TABLE limits (i BIGINT, u BIGINT UNSIGNED, z TINYINT(3) ZEROFILL, m MEDIUMINT, y YEAR);" +
+		"INSERT INTO limits VALUES (-9223372036854775808, 18446744073709551615, 8, -1, 0), (9223372036854775807, 0, 0, NULL, 2000)",
+		"SELECT * FROM limits"},
 	{"SET foreign_key_checks=0; CREATE TABLE orphan (k INT, FOREIGN KEY (k) REFERENCES gone (k))", "SHOW CREATE TABLE orphan"},
 	{"CREATE TABLE parts (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2 SELECT 1 AS id;" +
 		"CREATE TABLE tree (id INT PRIMARY KEY, up INT, t TEXT, FULLTEXT (t), FOREIGN KEY (up) REFERENCES tree (id));" +
@@ -168,7 +171,7 @@ func TestDumpProvesBeforeItDeletes(t *testing.T) {
 	require.True(suite.Safety(t), Intact(stale.Replace(t.Context())), "a newer attempt has taken over")
 	require.Equal(suite.Safety(t), before, answer(t, p.Target, contents))
 
-	_, err = d.spool.file.WriteAt([]byte("('2')"), d.tables[0].chunks[0].offset)
+	_, err = d.spool.file.WriteAt([]byte("(2)"), d.tables[0].chunks[0].offset)
 	require.NoError(t, err)
 	err = d.Replace(t.Context())
 	require.ErrorIs(suite.Safety(t), err, errRowsDiffer)
@@ -185,7 +188,7 @@ func TestFailedLoadQuotesNoRow(t *testing.T) {
 	t.Cleanup(d.Close)
 	rows, err := d.spool.read(d.tables[0].chunks[0])
 	require.NoError(t, err)
-	_, err = d.spool.file.WriteAt([]byte(strings.Replace(rows, "4712", "4711", 1)), d.tables[0].chunks[0].offset)
+	_, err = d.spool.file.WriteAt([]byte(strings.Replace(string(rows), "4712", "4711", 1)), d.tables[0].chunks[0].offset)
 	require.NoError(t, err)
 	require.EqualError(t, d.Replace(t.Context()),
 		"cannot load `app`.`t`: on target: Error 1062 (23000): Duplicate entry [...] for key 'PRIMARY'")

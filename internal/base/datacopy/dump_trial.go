@@ -42,12 +42,8 @@ func (d *Dump) try(ctx context.Context) (err error) {
 			return fmt.Errorf("cannot copy %s: %w; run mariadb-upgrade on both servers", t, err)
 		}
 	}
-	rename := d.sequenceRenamer()
-	for i, t := range d.tables {
-		d.report("trial", 100*float64(i)/float64(len(d.tables)), "")
-		if err := d.tryTable(ctx, t, rename); err != nil {
-			return d.refusal(t.object, err)
-		}
+	if err := d.tryTables(ctx); err != nil {
+		return err
 	}
 	for _, v := range d.views {
 		// The donor has opened the view. The target may lack its tables yet, but can tell whether the text parses.
@@ -57,6 +53,23 @@ func (d *Dump) try(ctx context.Context) (err error) {
 		if err := v.create(ctx, d.target); err != nil && (code(err) == 0 || code(err) == sqlcode.ParseError) {
 			return d.refusal(name, err)
 		}
+	}
+	return nil
+}
+
+func (d *Dump) tryTables(ctx context.Context) error {
+	rename := d.sequenceRenamer()
+	createsFiles := false // the first plain table shows that, which a temporary one cannot
+	for i, t := range d.tables {
+		d.report("trial", 100*float64(i)/float64(len(d.tables)), "")
+		plain := t.isPlain()
+		if plain && createsFiles && d.passesAsTemporary(ctx, t) {
+			continue
+		}
+		if err := d.tryTable(ctx, t, rename); err != nil {
+			return d.refusal(t.object, err)
+		}
+		createsFiles = createsFiles || plain
 	}
 	return nil
 }
@@ -118,9 +131,9 @@ func (d *Dump) tryTable(ctx context.Context, t *table, rename *strings.Replacer)
 	case slices.ContainsFunc(t.columns, column.generated):
 		err = d.chooseZone(ctx, t, create)
 	case t.engine == "MEMORY": // all rows must fit
-		err = d.loadRows(ctx, t, trialTable, t.chunks, func(chunk) {})
+		err = d.loadRows(ctx, t, trialTable, t.chunks)
 	default:
-		err = d.loadRows(ctx, t, trialTable, sample(t.chunks), func(chunk) {})
+		err = d.loadRows(ctx, t, trialTable, sample(t.chunks))
 	}
 	if err != nil {
 		return err

@@ -36,6 +36,7 @@ type field struct {
 }
 
 var (
+	integerKinds = []string{"tinyint", "smallint", "mediumint", "int", "bigint"}
 	stringKinds  = regexp.MustCompile(`(char|binary|text|blob)$`)
 	spatialKinds = regexp.MustCompile(`geometry|point|linestring|polygon`)
 )
@@ -48,6 +49,8 @@ func (t *table) field(c column) field {
 		f.value = "IF(status='ENABLED', 'SLAVESIDE_DISABLED', status)"
 	case c.hasLabels(), c.kind == "bit": // a label may be repeated, or look like a number
 		f.value, f.compared, f.numeric = "CONCAT(CAST("+name+" AS UNSIGNED))", []string{name}, true
+	case slices.Contains(integerKinds, c.kind): // the target reads a number faster than a string
+		f.numeric = true
 	case c.kind == "float": // it is printed with only six digits
 		f.value = "CAST(CAST(" + name + " AS DOUBLE) AS BINARY)"
 	case stringKinds.MatchString(c.kind): // CAST returns NULL beyond max_allowed_packet
@@ -196,25 +199,35 @@ func (t *table) insert(into object) (before, after string) {
 var errRowsDiffer = errors.New("its rows differ from the donor's after loading")
 
 // loadRows fills an empty table with some chunks of t, and compares what it then returns with the donor's checksums.
-func (d *Dump) loadRows(ctx context.Context, t *table, into object, chunks []chunk, done func(chunk)) error {
+func (d *Dump) loadRows(ctx context.Context, t *table, into object, chunks []chunk) error {
+	return d.loadRowsWith(ctx, t, into, chunks, func(chunk) error { return nil })
+}
+
+// loadRowsWith is loadRows with a call after each chunk.
+func (d *Dump) loadRowsWith(ctx context.Context, t *table, into object, chunks []chunk, loaded func(chunk) error) error {
 	if len(chunks) == 0 {
 		return nil
 	}
 	before, after := t.insert(into)
-	for _, c := range chunks {
+	_, hash := t.fields()
+	var found [][]string
+	for i, c := range chunks {
 		values, err := d.spool.read(c)
 		if err != nil {
 			return fmt.Errorf("cannot read the dump: %w", err)
 		}
-		if err := d.target.exec(ctx, before+values+after); err != nil {
+		if i == len(chunks)-1 { // a small table takes one round trip
+			after += ";SELECT COUNT(*), SUM(" + hash + ") MOD 18446744073709551616" + t.from(into)
+		}
+		if found, err = d.target.rows(ctx, before+string(values)+after); err != nil {
 			return err
 		}
-		done(c)
+		if err := loaded(c); err != nil {
+			return err
+		}
 	}
-	_, hash := t.fields()
-	found, err := d.target.row(ctx, "SELECT COUNT(*), SUM("+hash+") MOD 18446744073709551616"+t.from(into))
-	if err == nil && (checksum{number(found[0]), number(found[1])}) != total(chunks) {
+	if len(found) != 1 || (checksum{number(found[0][0]), number(found[0][1])}) != total(chunks) {
 		return errRowsDiffer
 	}
-	return err
+	return nil
 }

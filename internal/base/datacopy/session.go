@@ -80,6 +80,13 @@ func (s Server) Query(ctx context.Context, statements string) ([]sqlrows.Table, 
 	return c.query(ctx, statements)
 }
 
+// widenReads saves most system calls of a long result. The driver reads 4 KiB at a time, or as much as the longest row that it has
+// received, up to 256 KiB.
+func (s *session) widenReads(ctx context.Context) error {
+	_, err := s.query(ctx, "SELECT SPACE(250000)")
+	return err
+}
+
 func (s *session) close() {
 	_ = s.conn.Close()
 	_ = s.db.Close()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // diskReserve is the space that a dump leaves free, because a database server may share the disk.
@@ -18,6 +19,8 @@ func TempDirs() []string { return []string{cmp.Or(os.Getenv("TMPDIR"), "/var/tmp
 type spool struct {
 	file *os.File
 	size int64
+	// buffer has the chunk that was read last.
+	buffer []byte
 }
 
 // chunk is a part of the spool: the VALUES list of one INSERT.
@@ -57,10 +60,11 @@ func (s *spool) write(values []byte, sum checksum) (chunk, error) {
 
 func (s *spool) dir() string { return filepath.Dir(s.file.Name()) }
 
-func (s *spool) read(c chunk) (string, error) {
-	values := make([]byte, c.size)
-	_, err := s.file.ReadAt(values, c.offset)
-	return string(values), err
+// read returns the values of a chunk, which the next call overwrites.
+func (s *spool) read(c chunk) ([]byte, error) {
+	s.buffer = slices.Grow(s.buffer[:0], int(c.size))[:c.size]
+	_, err := s.file.ReadAt(s.buffer, c.offset)
+	return s.buffer, err
 }
 
 func (s *spool) close() {

@@ -71,7 +71,7 @@ func (d *Dump) tryAllRows(ctx context.Context, t *table, create []string) error 
 		if err := d.target.exec(ctx, create...); err != nil {
 			return err
 		}
-		if err := d.loadRows(ctx, t, trialTable, chunks, func(chunk) {}); err != nil {
+		if err := d.loadRows(ctx, t, trialTable, chunks); err != nil {
 			return err
 		}
 	}
