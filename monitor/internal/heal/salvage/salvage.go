@@ -131,7 +131,7 @@ func write(f *filter, next func() (event, error)) (_ Result, err error) {
 		return Result{}, err
 	}
 	defer func() { _ = os.Remove(file.Name()) }() // fails after the rename
-	out := bufio.NewWriter(file)
+	out := bufio.NewWriterSize(file, 256<<10)
 	result, err := f.extract(next, out)
 	if err = errors.Join(err, out.Flush(), file.Sync(), file.Close()); err != nil || result.Transactions == 0 {
 		return result, err

@@ -36,15 +36,19 @@ func (r *Reversal) Apply(ctx context.Context, server wire.Login, also ...string)
 }
 
 func (r *Reversal) apply(s *session, allow, commit []string) error {
+	file, err := r.open()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
 	// The timeout rolls back for a monitor that freezes, so that it cannot commit long after another has taken over.
 	if err := s.exec(append(allow, "SET wait_timeout=10", "BEGIN")...); err != nil {
 		return err
 	}
 	for _, t := range r.tables {
-		for _, b := range t.batches {
-			if err := s.undo(r.format, t, b); err != nil {
-				return err
-			}
+		u := &undoer{tableReversal: t, session: s, format: r.format}
+		if err := t.eachBatch(file, u.undo); err != nil {
+			return err
 		}
 	}
 	return s.exec(commit...)
@@ -60,67 +64,106 @@ func (s *session) allowWrites() (allow, restore []string) {
 		[]string{"SET GLOBAL super_read_only=(@lockstep_super AND @@global.read_only)", "DO RELEASE_LOCK('lockstep_unlogged')"}
 }
 
+// undoer reverses the batches of one table.
+type undoer struct {
+	tableReversal
+	session *session
+	format  format
+	buffer  []byte
+}
+
 // undo reverses a batch. The server finds rows by a unique key alone, so it would not notice other differences.
-// To check a row, undo overwrites it with its after image, which must leave it as it was.
 // Without such a key the server takes any one of the rows that equal the image, and the counts show that it did.
-func (s *session) undo(f format, t tableReversal, b batch) error {
-	var keys, undoneKeys []key
-	var now, then []int // how many of the rows with each key are the change's own, before and after the reversal
-	var overwrite, reversed []change
-	for _, c := range b {
-		for _, k := range c.keys() {
-			keys, now, then = append(keys, k), append(now, count(k == c.afterKey)), append(then, count(k == c.beforeKey))
-			if k == c.beforeKey {
-				k = withGenerated(k, t.definition, t.saved.layout, c.before)
+func (u *undoer) undo(b batch) error {
+	keys, undoneKeys := make([]key, 0, len(b)), make([]key, 0, len(b))
+	// For each key, the change's own row before the reversal, if any, and the number of its rows afterwards.
+	now, then := make([]image, 0, len(b)), make([]int, 0, len(b))
+	reversed := make([]change, len(b))
+	for i, c := range b {
+		for k := range c.keys {
+			var own image
+			if k == c.afterKey {
+				own = c.after
+			}
+			keys, now, then = append(keys, k), append(now, own), append(then, count(k == c.beforeKey))
+			if k == c.beforeKey && !u.finder.listed {
+				k = withGenerated(k, u.definition, u.saved.layout, c.before)
 			}
 			undoneKeys = append(undoneKeys, k)
 		}
-		if c.after != nil {
-			overwrite = append(overwrite, change{before: c.after, after: c.after})
-		}
-		reversed = append(reversed, change{before: c.after, after: c.before})
+		reversed[i] = change{before: c.after, after: c.before}
 	}
-	mismatch := func(detail string) error { return &Mismatch{t.saved.name.String(), detail} }
-	replay := func(changes []change, keys []key) ([]digest, error) {
-		err := s.exec(f.statement(t.saved, changes))
-		switch {
-		case wire.HasCode(err, sqlcode.DupEntry, sqlcode.KeyNotFound):
-			return nil, mismatch("conflicts with one that the binary log does not account for")
-		case err != nil:
-			return nil, fmt.Errorf("replaying rows of %s: %w", t.saved.name, err)
-		}
-		return s.read(t.definition, keys, locked)
-	}
-
-	found, err := s.read(t.definition, keys, locked)
+	found, err := u.check(keys, now)
 	if err != nil {
 		return err
 	}
-	for i, d := range found {
-		if others := d.rows - now[i]; others < 0 || others > 0 && t.definition.unique() {
-			return mismatch("was inserted or deleted outside the saved transactions")
-		}
+	if err := u.replay(reversed); err != nil {
+		return err
 	}
-	if len(overwrite) > 0 {
-		logged, err := replay(overwrite, keys)
-		if err != nil {
-			return err
-		}
-		if !slices.Equal(found, logged) {
-			return mismatch("differs from its image in the binary log")
-		}
-	}
-	undone, err := replay(reversed, undoneKeys)
+	undone, err := u.session.count(u.definition, u.finder, undoneKeys)
 	if err != nil {
 		return err
 	}
 	for i, d := range undone {
-		if d.rows != found[i].rows-now[i]+then[i] {
-			return mismatch("cannot be restored exactly")
+		if d.rows != found[i].rows-count(now[i] != nil)+then[i] {
+			return u.mismatch("cannot be restored exactly")
 		}
 	}
 	return nil
 }
+
+// check locks the rows with some keys, and makes sure that they equal the images, of which nil stands for no row.
+// Unless a row reads as predicted, check overwrites it with its image, which must leave it as it was.
+func (u *undoer) check(keys []key, images []image) ([]digest, error) {
+	found, err := u.session.read(u.definition, u.finder, keys, locked)
+	if err != nil {
+		return nil, err
+	}
+	unique := u.definition.unique()
+	var overwrite []change
+	for i, m := range images {
+		if others := found[i].rows - count(m != nil); others < 0 || others > 0 && unique {
+			return nil, u.mismatch("was inserted or deleted outside the saved transactions")
+		}
+		if m != nil && (!unique || !u.readsAsPredicted(m, found[i])) {
+			overwrite = append(overwrite, change{before: m, after: m})
+		}
+	}
+	if len(overwrite) == 0 {
+		return found, nil
+	}
+	if err := u.replay(overwrite); err != nil {
+		return nil, err
+	}
+	logged, err := u.session.read(u.definition, u.finder, keys, locked)
+	if err == nil && !slices.Equal(found, logged) {
+		return nil, u.mismatch("differs from its image in the binary log")
+	}
+	return found, err
+}
+
+func (u *undoer) readsAsPredicted(m image, found digest) (ok bool) {
+	if u.buffer, ok = predict(u.buffer[:0], u.definition, u.saved.layout, m); !ok {
+		return false
+	}
+	var predicted digest
+	predicted.add(u.buffer)
+	return found == predicted
+}
+
+func (u *undoer) replay(changes []change) error {
+	u.buffer = u.format.appendChanges(u.buffer[:0], u.tableReversal, changes)
+	err := u.session.exec(binlogStatement(u.buffer))
+	switch {
+	case wire.HasCode(err, sqlcode.DupEntry, sqlcode.KeyNotFound):
+		return u.mismatch("conflicts with one that the binary log does not account for")
+	case err != nil:
+		return fmt.Errorf("replaying rows of %s: %w", u.saved.name, err)
+	}
+	return nil
+}
+
+func (u *undoer) mismatch(detail string) error { return &Mismatch{u.saved.name.String(), detail} }
 
 func count(exists bool) int {
 	if exists {

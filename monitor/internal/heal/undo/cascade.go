@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-mysql-org/go-mysql/replication"
+
 	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 	"github.com/lockstep-ha/lockstep/internal/wire"
@@ -103,23 +105,34 @@ func (k cascade) watched(t *table) []int {
 	return found
 }
 
-// checkCascades refuses the changes that InnoDB may have passed on to other rows without logging them.
-func checkCascades(t *table, s *savedTable) error {
+// cascadeRisk is what any foreign key may pass on from a table: a delete, or an update of the watched columns.
+type cascadeRisk struct {
+	onDelete bool
+	watched  []int
+}
+
+func cascadeRiskOf(t *table) (r cascadeRisk) {
 	for _, k := range t.cascades {
-		watched := k.watched(t)
-		for _, c := range s.changes {
-			switch {
-			case c.before == nil || c.cascadesLogged:
-			case c.after == nil && k.onDelete:
-				return refuse(Cascade, "a row of %s was deleted, and a foreign key has ON DELETE CASCADE or SET NULL", t.name)
-			case c.after != nil && k.onUpdate:
-				before, after := c.before.cells(s.layout), c.after.cells(s.layout)
-				for _, i := range watched {
-					if !bytes.Equal(before[i], after[i]) {
-						return refuse(Cascade, "column %s of %s was updated, and a foreign key has ON UPDATE CASCADE or SET NULL",
-							sqlquote.Identifier(t.columns[i].name), t.name)
-					}
-				}
+		r.onDelete = r.onDelete || k.onDelete
+		if k.onUpdate {
+			r.watched = append(r.watched, k.watched(t)...)
+		}
+	}
+	return r
+}
+
+// check refuses a change that InnoDB may have passed on to other rows without logging them.
+func (r cascadeRisk) check(t *table, layout *replication.TableMapEvent, c change) error {
+	switch {
+	case c.before == nil || c.cascadesLogged:
+	case c.after == nil && r.onDelete:
+		return refuse(Cascade, "a row of %s was deleted, and a foreign key has ON DELETE CASCADE or SET NULL", t.name)
+	case c.after != nil && len(r.watched) > 0:
+		before, after := c.before.cells(layout), c.after.cells(layout)
+		for _, i := range r.watched {
+			if !bytes.Equal(before[i], after[i]) {
+				return refuse(Cascade, "column %s of %s was updated, and a foreign key has ON UPDATE CASCADE or SET NULL",
+					sqlquote.Identifier(t.columns[i].name), t.name)
 			}
 		}
 	}

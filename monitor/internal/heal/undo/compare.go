@@ -36,7 +36,7 @@ func (r *Touched) Compare(ctx context.Context, server, primary wire.Login) (err 
 	}
 	defer p.primary.close()
 	for _, t := range r.tables {
-		if err := p.compare(t.definition, t.keys); err != nil {
+		if err := p.compare(t.definition, t.finder, t.keys); err != nil {
 			return errors.Join(err, ctx.Err())
 		}
 	}
@@ -47,7 +47,7 @@ type pair struct {
 	server, primary *session
 }
 
-func (p pair) compare(old *table, keys []key) error {
+func (p pair) compare(old *table, f *finder, keys []key) error {
 	t, err := p.primary.describe(old.name) // it may have been altered since the failover
 	if err != nil {
 		return err
@@ -56,12 +56,12 @@ func (p pair) compare(old *table, keys []key) error {
 		return p.confirmChanged(t)
 	}
 	for range unlockedPasses {
-		if keys, err = p.unconfirmed(t, keys); err != nil {
+		if keys, err = p.unconfirmed(t, f, keys); err != nil {
 			return err
 		}
 	}
 	if t.size > maxLocked {
-		return p.compareUnlocked(t, keys)
+		return p.compareUnlocked(t, f, keys)
 	}
 	for len(keys) > 0 {
 		// Lock only while the server is keeping up, so that writers do not wait in vain.
@@ -70,7 +70,7 @@ func (p pair) compare(old *table, keys []key) error {
 		} else if !prompt {
 			continue
 		}
-		same, err := p.compareLocked(t, keys[0])
+		same, err := p.compareLocked(t, f, keys[0])
 		if err != nil {
 			return err
 		}
@@ -83,9 +83,9 @@ func (p pair) compare(old *table, keys []key) error {
 
 // compareUnlocked is for a large table without a key, all of whose rows a locking read would lock.
 // Rows that never match are a mismatch, although they may only have kept changing.
-func (p pair) compareUnlocked(t *table, keys []key) (err error) {
+func (p pair) compareUnlocked(t *table, f *finder, keys []key) (err error) {
 	for range 3 * unlockedPasses {
-		if keys, err = p.unconfirmed(t, keys); err != nil || len(keys) == 0 {
+		if keys, err = p.unconfirmed(t, f, keys); err != nil || len(keys) == 0 {
 			return err
 		}
 	}
@@ -94,9 +94,8 @@ func (p pair) compareUnlocked(t *table, keys []key) (err error) {
 
 // sameKey reports whether the keys of one table find the same rows in the other. An integer column may have been widened.
 func sameKey(a, b *table) bool {
-	integers := []string{"tinyint", "smallint", "mediumint", "int", "bigint"}
 	return slices.EqualFunc(a.keyColumns(), b.keyColumns(), func(a, b column) bool {
-		return a == b || a.name == b.name && slices.Contains(integers, a.dataType) && slices.Contains(integers, b.dataType)
+		return a == b || a.name == b.name && a.integer() && b.integer()
 	})
 }
 
@@ -117,36 +116,40 @@ func (p pair) confirmChanged(onPrimary *table) error {
 }
 
 // unconfirmed returns the keys that a comparison without locks does not show to match.
-func (p pair) unconfirmed(t *table, keys []key) (rest []key, err error) {
+func (p pair) unconfirmed(t *table, f *finder, keys []key) (rest []key, err error) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	before, err := p.primary.readAll(t, keys)
+	before, err := p.primary.readAll(t, f, keys)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := p.catchUp(); err != nil {
 		return nil, err
 	}
-	own, err := p.server.readAll(t, keys)
-	if err != nil {
-		return nil, err
-	}
-	after, err := p.primary.readAll(t, keys)
-	if err != nil {
-		return nil, err
-	}
-	for i, k := range keys {
-		if own[i] != before[i] || own[i] != after[i] {
-			rest = append(rest, k)
+	for chunk := range slices.Chunk(keys, f.batchRows()) {
+		own, err := p.server.read(t, f, chunk, unlocked)
+		if err != nil {
+			return nil, err
 		}
+		after, err := p.primary.read(t, f, chunk, unlocked)
+		if err != nil {
+			return nil, err
+		}
+		for i, k := range chunk {
+			if own[i] != before[i] || own[i] != after[i] {
+				rest = append(rest, k)
+			}
+		}
+		before = before[len(chunk):]
 	}
 	return rest, nil
 }
 
-func (s *session) readAll(t *table, keys []key) (all []digest, err error) {
-	for chunk := range slices.Chunk(keys, batchRows) {
-		digests, err := s.read(t, chunk, unlocked)
+func (s *session) readAll(t *table, f *finder, keys []key) ([]digest, error) {
+	all := make([]digest, 0, len(keys))
+	for chunk := range slices.Chunk(keys, f.batchRows()) {
+		digests, err := s.read(t, f, chunk, unlocked)
 		if err != nil {
 			return nil, err
 		}
@@ -157,13 +160,13 @@ func (s *session) readAll(t *table, keys []key) (all []digest, err error) {
 
 // compareLocked keeps one row from changing on the primary while the server catches up.
 // It returns false and no error if it got no lock or the server was too slow.
-func (p pair) compareLocked(t *table, k key) (same bool, err error) {
+func (p pair) compareLocked(t *table, f *finder, k key) (same bool, err error) {
 	// The timeout frees the row if the monitor freezes or is cut off.
 	if err := p.primary.exec("SET wait_timeout=3", "BEGIN"); err != nil {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, p.primary.exec("ROLLBACK", idleTimeout)) }()
-	want, err := p.primary.read(t, []key{k}, locked)
+	want, err := p.primary.read(t, f, []key{k}, locked)
 	if wire.HasCode(err, sqlcode.LockWaitTimeout, sqlcode.LockDeadlock) {
 		return false, nil
 	} else if err != nil {
@@ -176,7 +179,7 @@ func (p pair) compareLocked(t *table, k key) (same bool, err error) {
 	if reached, err := p.server.waitFor(position); !reached {
 		return false, err
 	}
-	own, err := p.server.read(t, []key{k}, unlocked)
+	own, err := p.server.read(t, f, []key{k}, unlocked)
 	if err != nil {
 		return false, err
 	}

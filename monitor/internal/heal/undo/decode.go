@@ -1,10 +1,12 @@
 package undo
 
 import (
+	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"hash/maphash"
+	"io"
 	"slices"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -27,14 +29,9 @@ type savedTable struct {
 	// layout is the decoded table map event, and tableMap its body.
 	layout   *replication.TableMapEvent
 	tableMap []byte
-	changes  []change
-}
-
-// change has no before image for an insert, and no after image for a delete.
-type change struct {
-	before, after image
-	// cascadesLogged is true if the server has logged what foreign keys did to other rows because of this change.
-	cascadesLogged bool
+	events   []rowsEvent
+	// rows counts the changes, and largestImage is in bytes.
+	rows, largestImage int
 }
 
 // decoder follows the events of a file.
@@ -47,7 +44,12 @@ type decoder struct {
 	// logsCascades is true for the versions that define the flag sqlForeignKeys.
 	logsCascades bool
 	imageBytes   int
-	byName       map[tableName]*savedTable
+	// bodyEnd is where the current event ends in the file, without its checksum. inPayload is true for the events that it has compressed.
+	bodyEnd   int64
+	inPayload bool
+	// changes are those of the last row event.
+	changes []change
+	byName  map[tableName]*savedTable
 	// tableMaps and images hold the bytes that the parser does not keep.
 	tableMaps map[*replication.TableMapEvent][]byte
 	images    map[*replication.RowsEvent][]byte
@@ -59,32 +61,30 @@ var (
 )
 
 // decode returns the row changes of a binary log, or a *Refusal if it has anything else.
-func decode(file []byte) (saved *savedLog, err error) {
+func decode(file io.Reader, size int64) (saved *savedLog, err error) {
 	defer func() {
 		if recover() != nil { // the parser does not check lengths
 			saved, err = nil, errDamaged
 		}
 	}()
-	if len(file) > MaxBytes {
+	if size > MaxBytes {
 		return nil, errTooLarge
 	}
-	rest, ok := bytes.CutPrefix(file, replication.BinLogFileHeader)
-	if !ok {
+	in := &eventReader{in: bufio.NewReaderSize(file, 64<<10), rest: size}
+	if magic, err := in.take(nil, int64(len(replication.BinLogFileHeader))); err != nil {
+		return nil, err
+	} else if !bytes.Equal(magic, replication.BinLogFileHeader) {
 		return nil, errDamaged
 	}
 	d := newDecoder()
-	for len(rest) > 0 {
-		if len(rest) < replication.EventHeaderSize {
-			return nil, errDamaged
-		}
-		size := binary.LittleEndian.Uint32(rest[sizeOffset:])
-		if uint64(size) > uint64(len(rest)) {
-			return nil, errDamaged
-		}
-		if err := d.parse(rest[:size:size]); err != nil {
+	for in.rest > 0 {
+		raw, err := in.next()
+		if err != nil {
 			return nil, err
 		}
-		rest = rest[size:]
+		if err := d.parse(raw, size-in.rest); err != nil {
+			return nil, err
+		}
 	}
 	if d.begun || d.transactions == 0 {
 		return nil, errDamaged
@@ -110,8 +110,10 @@ func newDecoder() *decoder {
 	return d
 }
 
-func (d *decoder) parse(raw []byte) error {
-	if replication.EventType(raw[typeOffset]) == replication.TRANSACTION_PAYLOAD_EVENT && payloadSize(raw) > MaxBytes {
+// parse takes an event and the offset of its end.
+func (d *decoder) parse(raw []byte, end int64) error {
+	d.bodyEnd, d.inPayload = end, replication.EventType(raw[typeOffset]) == replication.TRANSACTION_PAYLOAD_EVENT
+	if d.inPayload && payloadSize(raw) > MaxBytes {
 		return errTooLarge
 	}
 	e, err := d.parser.Parse(raw)
@@ -119,7 +121,7 @@ func (d *decoder) parse(raw []byte) error {
 		return errDamaged // the parser's message quotes rows
 	}
 	if d.checksums && e.Header.EventType != replication.FORMAT_DESCRIPTION_EVENT {
-		e.RawData = raw[:len(raw)-crc32.Size]
+		e.RawData, d.bodyEnd = raw[:len(raw)-crc32.Size], end-crc32.Size
 	}
 	return d.add(e)
 }
@@ -187,7 +189,6 @@ func (d *decoder) commit() error {
 	}
 	d.begun = false
 	clear(d.tableMaps)
-	clear(d.images)
 	return nil
 }
 
@@ -237,38 +238,52 @@ func (d *decoder) addRows(kind replication.EventType, e *replication.RowsEvent) 
 	case !full(e.ColumnBitmap1, len(e.Table.ColumnType)) || e.ColumnBitmap2 != nil && !full(e.ColumnBitmap2, len(e.Table.ColumnType)):
 		return refuse(PartialImage, "a change of %s was logged without all columns, not with binlog_row_image=FULL", t.name)
 	}
+	return d.addImages(t, kind, e)
+}
+
+func (d *decoder) addImages(t *savedTable, kind replication.EventType, e *replication.RowsEvent) error {
 	data, err := d.expand(kind, d.images[e])
-	for err == nil && len(data) > 0 {
-		c := change{cascadesLogged: d.logsCascades && e.Flags&sqlForeignKeys != 0}
-		if e.Type() != replication.EnumRowsEventTypeInsert {
-			c.before, data, err = cutImage(t.layout, data)
-		}
-		if e.Type() != replication.EnumRowsEventTypeDelete && err == nil {
-			c.after, data, err = cutImage(t.layout, data)
-		}
-		t.changes = append(t.changes, c)
-		if d.rows++; d.rows > MaxRows {
-			return errTooLarge
-		}
+	if delete(d.images, e); err != nil || len(data) == 0 {
+		return err
+	}
+	event := rowsEvent{
+		hasBefore: e.Type() != replication.EnumRowsEventTypeInsert, hasAfter: e.Type() != replication.EnumRowsEventTypeDelete,
+		cascadesLogged: d.logsCascades && e.Flags&sqlForeignKeys != 0,
+	}
+	if d.inPayload || compressed(kind) {
+		event.decompressed = data
+	} else {
+		event.offset, event.size, event.hash = d.bodyEnd-int64(len(data)), len(data), maphash.Bytes(imageSeed, data)
+	}
+	d.changes, err = t.cut(d.changes[:0], event, data)
+	if d.rows += len(d.changes); d.rows > MaxRows {
+		return errTooLarge
 	}
 	if errors.Is(err, errColumnType) {
 		return refuse(ColumnType, "%s has a compressed column, a temporal column in an old format, or a column of an unknown type", t.name)
 	}
+	t.events, t.rows = append(t.events, event), t.rows+len(d.changes)
+	for _, c := range d.changes {
+		t.largestImage = max(t.largestImage, len(c.before), len(c.after))
+	}
 	return err
+}
+
+func compressed(kind replication.EventType) bool {
+	return kind >= replication.MARIADB_WRITE_ROWS_COMPRESSED_EVENT_V1
 }
 
 // expand decompresses row images if necessary, and counts them against the limit.
 func (d *decoder) expand(kind replication.EventType, data []byte) ([]byte, error) {
-	compressed := kind >= replication.MARIADB_WRITE_ROWS_COMPRESSED_EVENT_V1
 	size := uint64(len(data))
-	if compressed {
+	if compressed(kind) {
 		size = mysql.BFixedLengthInt(data[1 : 1+data[0]&7])
 	}
 	if size > uint64(MaxBytes-d.imageBytes) {
 		return nil, errTooLarge
 	}
 	d.imageBytes += int(size)
-	if !compressed {
+	if !compressed(kind) {
 		return data, nil
 	}
 	data, err := mysql.DecompressMariadbData(data)

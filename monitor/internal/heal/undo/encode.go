@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
+	"slices"
+	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -32,34 +34,64 @@ type format struct {
 }
 
 func binlogStatement(events []byte) string {
-	return "BINLOG '" + base64.StdEncoding.EncodeToString(events) + "'"
+	var s strings.Builder
+	s.Grow(len("BINLOG ''") + base64.StdEncoding.EncodedLen(len(events)))
+	s.WriteString("BINLOG '")
+	encoder := base64.NewEncoder(base64.StdEncoding, &s)
+	_, _ = encoder.Write(events) // a Builder does not fail
+	_ = encoder.Close()
+	s.WriteString("'")
+	return s.String()
 }
 
-// statement makes the changes, in order. Foreign keys are not checked, so that tables can be reversed one after another.
-func (f format) statement(t *savedTable, changes []change) string {
-	const tableIDSize = 6
-	events := f.appendEvent(nil, replication.TABLE_MAP_EVENT, t.tableMap)
-	allColumns := bytes.Repeat([]byte{0xff}, bitmapSize(len(t.layout.ColumnType)))
-	for i, c := range changes {
-		flags := uint16(noForeignKeyChecks)
-		if i == len(changes)-1 {
-			flags |= endOfStatement
+// appendChanges writes the events that make the changes, in order.
+// Foreign keys are not checked, so that tables can be reversed one after another.
+func (f format) appendChanges(events []byte, t tableReversal, changes []change) []byte {
+	events = f.appendEvent(events, replication.TABLE_MAP_EVENT, t.saved.tableMap)
+	// Without a unique key, MySQL would change the rows of one event in the order of a scan.
+	shareEvents := t.definition.unique()
+	for len(changes) > 0 {
+		n := 1
+		for shareEvents && n < len(changes) && sameKind(changes[0], changes[n]) {
+			n++
 		}
-		kind, extra := replication.WRITE_ROWS_EVENTv2, []byte{2, 0} // the size of the extra data, which is empty
-		if f.mariaDB {
-			kind, extra, flags = replication.WRITE_ROWS_EVENTv1, nil, flags|noCheckConstraints
-		}
-		var afterColumns []byte
-		switch { // the types are numbered in the order write, update, delete
-		case c.after == nil:
-			kind += 2
-		case c.before != nil:
-			kind, afterColumns = kind+1, allColumns
-		}
-		events = f.appendEvent(events, kind, t.tableMap[:tableIDSize], binary.LittleEndian.AppendUint16(nil, flags), extra,
-			mysql.PutLengthEncodedInt(t.layout.ColumnCount), allColumns, afterColumns, c.before, c.after)
+		events, changes = f.appendRows(events, t.saved, changes[:n], n == len(changes)), changes[n:]
 	}
-	return binlogStatement(events)
+	return events
+}
+
+func sameKind(a, b change) bool {
+	return (a.before == nil) == (b.before == nil) && (a.after == nil) == (b.after == nil)
+}
+
+// appendRows writes changes of the same kind as one event.
+func (f format) appendRows(events []byte, t *savedTable, changes []change, last bool) []byte {
+	const tableIDSize = 6
+	flags := uint16(noForeignKeyChecks)
+	if last {
+		flags |= endOfStatement
+	}
+	kind, extra := replication.WRITE_ROWS_EVENTv2, []byte{2, 0} // the size of the extra data, which is empty
+	if f.mariaDB {
+		kind, extra, flags = replication.WRITE_ROWS_EVENTv1, nil, flags|noCheckConstraints
+	}
+	allColumns := bytes.Repeat([]byte{0xff}, bitmapSize(len(t.layout.ColumnType)))
+	var afterColumns []byte
+	switch { // the types are numbered in the order write, update, delete
+	case changes[0].after == nil:
+		kind += 2
+	case changes[0].before != nil:
+		kind, afterColumns = kind+1, allColumns
+	}
+	body := [][]byte{
+		t.tableMap[:tableIDSize], binary.LittleEndian.AppendUint16(nil, flags), extra,
+		mysql.PutLengthEncodedInt(t.layout.ColumnCount), allColumns, afterColumns,
+	}
+	body = slices.Grow(body, 2*len(changes))
+	for _, c := range changes {
+		body = append(body, c.before, c.after)
+	}
+	return f.appendEvent(events, kind, body...)
 }
 
 func (f format) appendEvent(events []byte, kind replication.EventType, body ...[]byte) []byte {

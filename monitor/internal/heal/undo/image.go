@@ -107,6 +107,12 @@ func (f field) size() (fixed, prefix int, known bool) {
 	return fixed, prefix, true
 }
 
+// content returns a string without the length that precedes it.
+func (f field) content(cell []byte) []byte {
+	_, prefix, _ := f.size()
+	return cell[prefix:]
+}
+
 // decimalSize is the storage for the digits on one side of the point: four bytes for nine, and one for two of the rest.
 func decimalSize(digits int) int { return digits/9*4 + (digits%9+1)/2 }
 

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,57 +18,93 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
 )
 
-// key is an SQL condition that selects one row or, in a table without a unique key, all rows with the same values.
-// It compares bytes: 'a' and 'A' are different keys in every collation. Different keys never select the same row.
+// key selects one row or, in a table without a unique key, all rows with the same values. It is an SQL condition, or an
+// element of an IN list. It stands for bytes: 'a' and 'A' are different keys in every collation. Different keys never select the same row.
 type key string
 
 // longValue is the size above which a value is written out only if an index needs it.
 const longValue = 256
 
+// finder makes the keys of one table.
+type finder struct {
+	columns []keyColumn
+	// places has, for each column of the table, its index in columns or -1.
+	places []int
+	// listed is true if the keys are elements of an IN list, which costs the server a third as much as conditions.
+	listed bool
+}
+
+type keyColumn struct {
+	column
+	field field
+}
+
+func newFinder(t *table, fieldAt func(column int) field) *finder {
+	unique := t.unique()
+	f := &finder{listed: unique, places: slices.Repeat([]int{-1}, len(t.columns))}
+	for i, c := range t.columns {
+		if c.inKey(unique) {
+			f.places[i] = len(f.columns)
+			f.columns, f.listed = append(f.columns, keyColumn{c, fieldAt(i)}), f.listed && c.listable()
+		}
+	}
+	return f
+}
+
 // keyOf returns "" for a nil image.
-func keyOf(t *table, layout *replication.TableMapEvent, m image) (key, error) {
+func (f *finder) keyOf(layout *replication.TableMapEvent, m image) (key, error) {
 	if m == nil {
 		return "", nil
 	}
-	return keyFrom(t, func(column int) field { return fieldOf(layout, column) }, keyCells(t, layout, m))
+	return f.keyFrom(f.keyCells(layout, m))
 }
 
 // keyCells returns the cells of an image that are in the table's keyColumns.
-func keyCells(t *table, layout *replication.TableMapEvent, m image) (cells [][]byte) {
-	unique := t.unique()
-	for i, cell := range m.cells(layout) {
-		if t.columns[i].inKey(unique) {
-			cells = append(cells, cell)
+func (f *finder) keyCells(layout *replication.TableMapEvent, m image) [][]byte {
+	cells := make([][]byte, len(f.columns))
+	_, _ = walk(layout, m, func(column int, cell []byte) {
+		if i := f.places[column]; i >= 0 {
+			cells[i] = cell
 		}
-	}
+	})
 	return cells
 }
 
 // keyFrom takes a result of keyCells.
-func keyFrom(t *table, fieldAt func(column int) field, cells [][]byte) (key, error) {
-	var terms []string
-	unique := t.unique()
-	for i, c := range t.columns {
-		if !c.inKey(unique) {
-			continue
+func (f *finder) keyFrom(cells [][]byte) (key, error) {
+	terms := make([]string, len(f.columns))
+	for i, c := range f.columns {
+		switch {
+		case cells[i] == nil && c.key:
+		case f.listed:
+			terms[i] = literal(c.column, c.field, cells[i])
+		default:
+			terms[i] = equals(c.column, c.field, cells[i])
 		}
-		cell := cells[len(terms)]
-		term, ok := equals(c, fieldAt(i), cell)
-		if !ok || cell == nil && c.key {
+		if terms[i] == "" {
 			return "", errDamaged
 		}
-		terms = append(terms, term)
+	}
+	if f.listed {
+		return tuple(terms), nil
 	}
 	return key(cmp.Or(strings.Join(terms, " AND "), "TRUE")), nil
 }
 
-// withGenerated narrows a key to the row whose stored generated columns are those of an image. MySQL computes them again
+func tuple(terms []string) key {
+	if len(terms) == 1 {
+		return key(terms[0])
+	}
+	return key("(" + strings.Join(terms, ",") + ")")
+}
+
+// withGenerated narrows a condition to the row whose stored generated columns are those of an image. MySQL computes them again
 // when it replays a row, and the result can depend on the session, such as on its time zone. Long values and the
 // types that are not comparable are left to Compare.
 func withGenerated(k key, t *table, layout *replication.TableMapEvent, m image) key {
 	for i, cell := range m.cells(layout) {
-		if c := t.columns[i]; c.stored && c.comparable() && len(cell) <= longValue {
-			if term, ok := equals(c, fieldOf(layout, i), cell); ok {
+		if c := t.columns[i]; c.recomputed() && len(cell) <= longValue {
+			if term := equals(c, fieldOf(layout, i), cell); term != "" {
 				k += key(" AND " + term)
 			}
 		}
@@ -74,57 +112,84 @@ func withGenerated(k key, t *table, layout *replication.TableMapEvent, m image) 
 	return k
 }
 
-// equals returns the condition that a column has a value.
-func equals(c column, f field, cell []byte) (condition string, ok bool) {
+// equals returns the condition that a column has a value, or "" if the value cannot be written.
+func equals(c column, f field, cell []byte) string {
 	name := sqlquote.Identifier(c.name)
 	if cell == nil {
-		return name + "<=>NULL", true
+		return name + "<=>NULL"
 	}
-	var literal string
 	switch f.kind {
-	case mysql.MYSQL_TYPE_FLOAT:
-		name, literal = name+"*1e0", float(float64(math.Float32frombits(binary.LittleEndian.Uint32(cell))))
-	case mysql.MYSQL_TYPE_DOUBLE:
-		name, literal = name+"*1e0", float(math.Float64frombits(binary.LittleEndian.Uint64(cell)))
+	case mysql.MYSQL_TYPE_FLOAT, mysql.MYSQL_TYPE_DOUBLE:
+		name += "*1e0"
 	case mysql.MYSQL_TYPE_SET:
-		name, literal = "CAST("+name+" AS UNSIGNED)", integer(cell, true)
-	case mysql.MYSQL_TYPE_TINY, mysql.MYSQL_TYPE_SHORT, mysql.MYSQL_TYPE_INT24, mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONGLONG:
-		literal = integer(cell, c.unsigned)
-	case mysql.MYSQL_TYPE_ENUM:
-		literal = integer(cell, true)
-	case mysql.MYSQL_TYPE_BIT:
-		literal = strconv.FormatUint(mysql.BFixedLengthInt(cell), 10)
-	case mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_YEAR:
-		literal = decodeValue(f, cell)
-	case mysql.MYSQL_TYPE_DATE, mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2:
-		literal = sqlquote.Backslashed(decodeValue(f, cell))
-	case mysql.MYSQL_TYPE_TIMESTAMP2:
-		literal = sqlquote.Backslashed(timestamp(cell))
+		name = "CAST(" + name + " AS UNSIGNED)"
 	case mysql.MYSQL_TYPE_STRING, mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_BLOB:
-		_, prefix, _ := f.size()
-		value := cell[prefix:]
+		value := f.content(cell)
 		if !c.key && len(value) > longValue {
-			return fmt.Sprintf("SHA2(CAST(%s AS BINARY),256)='%x'", name, sha256.Sum256(value)), true
+			return fmt.Sprintf("SHA2(CAST(%s AS BINARY),256)='%x'", name, sha256.Sum256(value))
 		}
 		if c.charset != "" { // the first term uses the index
-			return fmt.Sprintf("%[1]s=_%[2]s X'%[3]x' AND CAST(%[1]s AS BINARY)=X'%[3]x'", name, c.charset, value), true
+			return name + "=" + literal(c, f, cell) + " AND CAST(" + name + " AS BINARY)=" + stringLiteral("", value)
 		}
-		padding := 0
-		if f.kind == mysql.MYSQL_TYPE_STRING { // the binary log omits trailing zeros
-			padding = max(f.meta-len(value), 0)
-		}
-		literal = fmt.Sprintf("X'%x%s'", value, strings.Repeat("00", padding))
 	}
-	return name + "=" + literal, literal != ""
+	if value := literal(c, f, cell); value != "" {
+		return name + "=" + value
+	}
+	return ""
+}
+
+// literal writes a value that is not NULL. It returns "" if it cannot.
+func literal(c column, f field, cell []byte) string {
+	switch f.kind {
+	case mysql.MYSQL_TYPE_FLOAT:
+		return float(float64(math.Float32frombits(binary.LittleEndian.Uint32(cell))))
+	case mysql.MYSQL_TYPE_DOUBLE:
+		return float(math.Float64frombits(binary.LittleEndian.Uint64(cell)))
+	case mysql.MYSQL_TYPE_TINY, mysql.MYSQL_TYPE_SHORT, mysql.MYSQL_TYPE_INT24, mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONGLONG:
+		return integer(cell, c.unsigned)
+	case mysql.MYSQL_TYPE_ENUM, mysql.MYSQL_TYPE_SET:
+		return integer(cell, true)
+	case mysql.MYSQL_TYPE_BIT:
+		return strconv.FormatUint(mysql.BFixedLengthInt(cell), 10)
+	case mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_YEAR:
+		return decodeValue(f, cell)
+	case mysql.MYSQL_TYPE_DATE, mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2:
+		return sqlquote.Backslashed(decodeValue(f, cell))
+	case mysql.MYSQL_TYPE_TIMESTAMP2:
+		return sqlquote.Backslashed(timestamp(cell))
+	case mysql.MYSQL_TYPE_STRING, mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_BLOB:
+		return stringLiteral(c.charset, stringValue(c, f, cell))
+	}
+	return ""
+}
+
+// stringValue restores the trailing zeros of a BINARY column, which the binary log omits.
+func stringValue(c column, f field, cell []byte) []byte {
+	value := f.content(cell)
+	if c.charset == "" && f.kind == mysql.MYSQL_TYPE_STRING && len(value) < f.meta {
+		return slices.Concat(value, make([]byte, f.meta-len(value)))
+	}
+	return value
+}
+
+// stringLiteral takes the charset "" for bytes.
+func stringLiteral(charset string, value []byte) string {
+	if charset == "" {
+		return "X'" + hex.EncodeToString(value) + "'"
+	}
+	return "_" + charset + " X'" + hex.EncodeToString(value) + "'"
 }
 
 func integer(cell []byte, unsigned bool) string {
-	n := mysql.FixedLengthInt(cell)
 	if unsigned {
-		return strconv.FormatUint(n, 10)
+		return strconv.FormatUint(mysql.FixedLengthInt(cell), 10)
 	}
+	return strconv.FormatInt(signed(cell), 10)
+}
+
+func signed(cell []byte) int64 {
 	unused := 64 - 8*len(cell)
-	return strconv.FormatInt(int64(n<<unused)>>unused, 10)
+	return int64(mysql.FixedLengthInt(cell)<<unused) >> unused
 }
 
 // float is compared with an expression. For a plain column, the server would round it or find it out of range.

@@ -2,15 +2,10 @@ package undo
 
 import (
 	"encoding/base64"
+	"io"
 	"slices"
 
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
-)
-
-// Limits of a batch, unless it has a single change.
-const (
-	batchRows  = 100
-	batchBytes = 256 << 10
 )
 
 // catalog is what a reversal depends on in the server.
@@ -25,25 +20,17 @@ type catalog struct {
 type tableReversal struct {
 	saved      *savedTable
 	definition *table
-	batches    []batch
+	finder     *finder
 }
 
-// batch is consecutive changes that share no key, so that all their rows can be checked at once.
-type batch []keyedChange
-
-// keyedChange is a change as it was logged. A key is "" where there is no image.
-type keyedChange struct {
-	change
-	beforeKey, afterKey key
+func newTableReversal(s *savedTable, t *table) tableReversal {
+	f := newFinder(t, func(column int) field { return fieldOf(s.layout, column) })
+	f.listed = f.listed && !slices.ContainsFunc(t.columns, column.recomputed) // withGenerated needs conditions
+	return tableReversal{s, t, f}
 }
 
-// keys lists the one or two keys that a change touches.
-func (c keyedChange) keys() []key {
-	return slices.DeleteFunc(slices.Compact([]key{c.beforeKey, c.afterKey}), func(k key) bool { return k == "" })
-}
-
-// reverse returns the reversal of a log, or a *Refusal. It is a pure function.
-func reverse(saved *savedLog, server catalog) (*Reversal, error) {
+// reverse returns the reversal of a log, or a *Refusal. It depends only on its arguments.
+func reverse(saved *savedLog, file io.ReaderAt, server catalog) (*Reversal, error) {
 	if server.unsafeSetting != "" {
 		return nil, refuse(Setting, "row events are not replayed exactly with %s", server.unsafeSetting)
 	}
@@ -56,7 +43,8 @@ func reverse(saved *savedLog, server catalog) (*Reversal, error) {
 		if err := checkColumns(t, s); err != nil {
 			return nil, err
 		}
-		if err := checkCascades(t, s); err != nil {
+		reversal := newTableReversal(s, t)
+		if err := reversal.checkChanges(file); err != nil {
 			return nil, err
 		}
 		if err := checkScans(t, s); err != nil {
@@ -65,11 +53,7 @@ func reverse(saved *savedLog, server catalog) (*Reversal, error) {
 		if err := checkPacket(s, server.maxPacket); err != nil {
 			return nil, err
 		}
-		batches, err := split(t, s)
-		if err != nil {
-			return nil, err
-		}
-		r.Tables, r.tables = append(r.Tables, s.name.String()), append(r.tables, tableReversal{s, t, batches})
+		r.Tables, r.tables = append(r.Tables, s.name.String()), append(r.tables, reversal)
 	}
 	return r, nil
 }
@@ -110,10 +94,16 @@ func checkColumns(t *table, s *savedTable) error {
 	return nil
 }
 
+// checkChanges makes sure that each change has its keys, and that no foreign key has passed it on.
+func (t tableReversal) checkChanges(file io.ReaderAt) error {
+	risk := cascadeRiskOf(t.definition)
+	return t.eachKeyed(file, func(c keyedChange) error { return risk.check(t.definition, t.saved.layout, c.change) })
+}
+
 // checkScans refuses a table without a key if finding the rows would outlast the flashback.
 func checkScans(t *table, s *savedTable) error {
-	if t.scanned*len(s.changes) > maxScanned {
-		return refuse(NoKey, "%s has no primary key, and the server would read about %d rows for each of %d changes", t.name, t.scanned, len(s.changes))
+	if t.scanned*s.rows > maxScanned {
+		return refuse(NoKey, "%s has no primary key, and the server would read about %d rows for each of %d changes", t.name, t.scanned, s.rows)
 	}
 	return nil
 }
@@ -121,35 +111,8 @@ func checkScans(t *table, s *savedTable) error {
 // checkPacket makes sure that the largest statement fits. An update has two images.
 func checkPacket(s *savedTable, maxPacket int) error {
 	const headers = 2048
-	for _, c := range s.changes {
-		if size := base64.StdEncoding.EncodedLen(2*max(len(c.before), len(c.after)) + len(s.tableMap) + headers); size > maxPacket {
-			return refuse(TooLarge, "a row of %s needs a max_allowed_packet of %d bytes", s.name, size)
-		}
+	if size := base64.StdEncoding.EncodedLen(2*s.largestImage + len(s.tableMap) + headers); size > maxPacket {
+		return refuse(TooLarge, "a row of %s needs a max_allowed_packet of %d bytes", s.name, size)
 	}
 	return nil
-}
-
-// split reverses the order of the changes and groups them.
-func split(t *table, s *savedTable) (batches []batch, err error) {
-	touched, size := map[key]bool{}, 0
-	for _, c := range slices.Backward(s.changes) {
-		k := keyedChange{change: c}
-		if k.beforeKey, err = keyOf(t, s.layout, c.before); err != nil {
-			return nil, err
-		}
-		if k.afterKey, err = keyOf(t, s.layout, c.after); err != nil {
-			return nil, err
-		}
-		own := len(c.before) + len(c.after) + len(k.beforeKey) + len(k.afterKey)
-		if n := len(batches); n == 0 || len(batches[n-1]) == batchRows || size+own > batchBytes || touched[k.beforeKey] || touched[k.afterKey] {
-			batches, size = append(batches, nil), 0
-			clear(touched)
-		}
-		for _, key := range k.keys() {
-			touched[key] = true
-		}
-		size += own
-		batches[len(batches)-1] = append(batches[len(batches)-1], k)
-	}
-	return batches, nil
 }

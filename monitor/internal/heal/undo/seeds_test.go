@@ -121,7 +121,9 @@ func (r *rig) runSeed(seed int, outcomes map[string]int) {
 	original := r.dump(r.former)
 	r.exec(r.former, work...)
 	reversal, history := r.prepare(), r.history()
+	r.requireListsFindWhatConditionsFind(reversal)
 	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
+	r.requireListsFindWhatConditionsFind(reversal)
 	require.Equal(suite.Safety(r), original, r.dump(r.former))
 	require.Equal(suite.Safety(r), history, r.history(), "the reversal was logged")
 	for _, t := range d.tables { // finds damaged indexes

@@ -1,7 +1,9 @@
 package undo
 
 import (
+	"bytes"
 	"encoding/json"
+	"io"
 	"regexp"
 )
 
@@ -36,6 +38,11 @@ type storedColumn struct {
 
 // Marshal returns the input for Unmarshal.
 func (r *Reversal) Marshal() ([]byte, error) {
+	file, err := r.open()
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
 	var stored storedReversal
 	for _, t := range r.tables {
 		s := storedTable{Schema: t.saved.name.schema, Name: t.saved.name.table}
@@ -45,21 +52,31 @@ func (r *Reversal) Marshal() ([]byte, error) {
 				c.name, c.dataType, c.charset, c.key, c.nullable, c.unsigned, c.virtual, c.stored, f.kind, uint16(f.meta),
 			})
 		}
-		seen := map[key]bool{"": true}
-		add := func(k key, m image) {
-			if !seen[k] {
-				seen[k], s.Keys = true, append(s.Keys, keyCells(t.definition, t.saved.layout, m))
-			}
-		}
-		for _, b := range t.batches {
-			for _, c := range b {
-				add(c.beforeKey, c.before)
-				add(c.afterKey, c.after)
-			}
+		if s.Keys, err = t.touchedKeys(file); err != nil {
+			return nil, err
 		}
 		stored.Tables = append(stored.Tables, s)
 	}
 	return json.Marshal(stored)
+}
+
+// touchedKeys returns the cells of each key once.
+func (t tableReversal) touchedKeys(file io.ReaderAt) (keys [][][]byte, err error) {
+	seen := map[key]bool{}
+	err = t.eachKeyed(file, func(c keyedChange) error {
+		for k, m := range c.keys {
+			if seen[k] {
+				continue
+			}
+			cells := t.finder.keyCells(t.saved.layout, m)
+			for i := range cells {
+				cells[i] = bytes.Clone(cells[i])
+			}
+			seen[k], keys = true, append(keys, cells)
+		}
+		return nil
+	})
+	return keys, err
 }
 
 // Touched are the rows that a reversal has changed, by table.
@@ -67,6 +84,7 @@ type Touched struct{ tables []touchedTable }
 
 type touchedTable struct {
 	definition *table
+	finder     *finder
 	keys       []key
 }
 
@@ -98,8 +116,9 @@ func Unmarshal(data []byte) (touched *Touched, err error) {
 				key: c.Key, nullable: c.Nullable, unsigned: c.Unsigned, virtual: c.Virtual, stored: c.Stored,
 			})
 		}
+		t.finder = newFinder(t.definition, func(i int) field { return field{s.Columns[i].Kind, int(s.Columns[i].Meta)} })
 		for _, cells := range s.Keys {
-			k, err := keyFrom(t.definition, func(i int) field { return field{s.Columns[i].Kind, int(s.Columns[i].Meta)} }, cells)
+			k, err := t.finder.keyFrom(cells)
 			if err != nil {
 				return nil, errDamagedRecord
 			}

@@ -85,6 +85,18 @@ func (c column) indexable() bool {
 	return c.comparable() && !slices.Contains([]string{"float", "double", "set"}, c.dataType)
 }
 
+func (c column) integer() bool {
+	return slices.Contains([]string{"tinyint", "smallint", "mediumint", "int", "bigint"}, c.dataType)
+}
+
+// listable reports whether IN compares the column's values as = does, and the server returns them as the binary log has them.
+func (c column) listable() bool {
+	return c.integer() || slices.Contains([]string{"char", "varchar", "binary", "varbinary"}, c.dataType)
+}
+
+// recomputed reports whether withGenerated checks the column.
+func (c column) recomputed() bool { return c.stored && c.comparable() }
+
 // unique reports whether the table has an index by which SQL finds each row. Otherwise equal rows are counted.
 func (t *table) unique() bool {
 	return slices.ContainsFunc(t.columns, func(c column) bool { return c.key }) &&

@@ -3,6 +3,8 @@
 // It replays their row images backwards with the BINLOG statement. Unlike generated SQL, that converts no value,
 // fires no trigger and leaves ON UPDATE columns alone. Only key values are ever written as SQL, to find the rows.
 //
+// The images stay in the file, and are read again batch by batch. Only those of a compressed binary log are held in memory.
+//
 // Without a usable unique key, a row is found by all its values, which may take a scan of the table. That is why many
 // changes in such a table are refused.
 //
@@ -12,14 +14,13 @@ package undo
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 
 	"github.com/lockstep-ha/lockstep/internal/wire"
 )
 
-// Limits of a reversal, which is held in memory and applied as one transaction.
+// Limits of a reversal, which is applied as one transaction.
 const (
 	// MaxRows counts row changes.
 	MaxRows = 100_000
@@ -37,18 +38,25 @@ type Reversal struct {
 	// Tables are the quoted names of the changed tables.
 	Tables []string
 
+	// path is the salvage file, from which the rows are read again whenever they are needed.
+	path   string
 	format format
 	tables []tableReversal
 }
 
 // Prepare reads a salvage file and the definitions of its tables. It changes nothing and reads no rows.
 // The error is a *Refusal if the transactions cannot be undone exactly.
-func Prepare(ctx context.Context, server wire.Login, file string) (*Reversal, error) {
-	content, err := readFile(file)
+func Prepare(ctx context.Context, server wire.Login, path string) (*Reversal, error) {
+	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
 		return nil, err
 	}
-	saved, err := decode(content)
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	saved, err := decode(file, info.Size())
 	if err != nil {
 		return nil, err
 	}
@@ -62,19 +70,13 @@ func Prepare(ctx context.Context, server wire.Login, file string) (*Reversal, er
 	if err != nil {
 		return nil, err
 	}
-	reversal, err := reverse(saved, definitions)
-	if err == nil { // after a refusal, a new session sees the privileges that were granted since
-		s.conn.Keep()
+	reversal, err := reverse(saved, file, definitions)
+	if err != nil {
+		return nil, err // after a refusal, a new session sees the privileges that were granted since
 	}
-	return reversal, err
+	s.conn.Keep()
+	reversal.path = file.Name()
+	return reversal, nil
 }
 
-// readFile stops as soon as the file is known to exceed the limit.
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(filepath.Clean(path))
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, MaxBytes+1))
-}
+func (r *Reversal) open() (*os.File, error) { return os.Open(filepath.Clean(r.path)) }

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"flag"
@@ -38,6 +39,7 @@ func TestCases(t *testing.T) {
 			"many rows": manyRows, "generated from the time zone": generatedFromTimeZone, "auto_increment": autoIncrement,
 			"replication filters": replicationFilters, "end of the log": endOfTheLog, "locked table": lockedTable,
 			"without a key": withoutKey, "large without a key": largeTableWithoutKey, "record": recordHasOnlyKeys,
+			"predicted rows": predictedRows, "composite key": compositeKey, "file changed": changedFile,
 		} {
 			r.run(name, test)
 		}
@@ -183,7 +185,7 @@ func generatedFromTimeZone(r *rig) {
 	require.Equal(suite.Safety(r), want, r.dump(r.former))
 }
 
-var manyRowCount = flag.Int("rows", 3*batchRows+1, "how many row changes TestCases/*/many_rows undoes; it logs the durations")
+var manyRowCount = flag.Int("rows", 3*listRows+1, "how many row changes TestCases/*/many_rows undoes; it logs the durations")
 
 func manyRows(r *rig) {
 	r.create("CREATE TABLE o (id INT PRIMARY KEY, v INT, pad CHAR(100))", "SET @@"+r.pick("max_recursive_iterations", "cte_max_recursion_depth")+"=1000000",
@@ -304,6 +306,7 @@ func damagedFile(r *rig) {
 	r.exec(r.former, "UPDATE o SET v=2")
 	file, err := os.ReadFile(r.save())
 	require.NoError(r, err)
+	decode := func(file []byte) (*savedLog, error) { return decode(bytes.NewReader(file), int64(len(file))) }
 	saved, err := decode(file)
 	require.NoError(r, err)
 	for i := range file {
@@ -315,6 +318,21 @@ func damagedFile(r *rig) {
 			require.Error(r, err, "changed at %d", i)
 			file[i] ^= 0x10
 		}
+	}
+}
+
+// The rows are read again after the file has been checked.
+func changedFile(r *rig) {
+	r.create(statements(plain)...)
+	defer r.rejoin()
+	r.exec(r.former, "UPDATE o SET b='original'", "DELETE FROM o")
+	reversal := r.prepare()
+	file, err := os.ReadFile(reversal.path)
+	require.NoError(r, err)
+	for _, changed := range [][]byte{bytes.ReplaceAll(file, []byte("original"), []byte("tampered")), file[:len(file)/2]} {
+		require.NoError(r, os.WriteFile(reversal.path, changed, 0o600))
+		require.ErrorIs(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)), errDamaged)
+		require.Empty(suite.Safety(r), r.dump(r.former))
 	}
 }
 
