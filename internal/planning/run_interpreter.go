@@ -52,6 +52,8 @@ type attempt struct {
 	began time.Duration
 	// retryAt suspends the step, and its time limit, until then.
 	retryAt time.Duration
+	// resting is set by a step that has more work to do at retryAt.
+	resting bool
 	// failures counts how often a statement that may be repeated had no effect.
 	failures int
 	// rounds counts how often a kill step has killed.
@@ -209,11 +211,19 @@ func (r *Run) advanceFollowUps(ctx context.Context, c Cluster, s Servers) (again
 		return pollPause
 	}
 	for _, l := range r.followUps {
-		if pause := max(min((s.Now()-l.attempt.began)/10, time.Second), pollPause); !l.finished() && (again == 0 || pause < again) {
+		if pause := l.attempt.pause(s.Now()); !l.finished() && (again == 0 || pause < again) {
 			again = pause
 		}
 	}
 	return again
+}
+
+// pause is how long a follow-up lane may sleep. The longer a step has waited for a server, the less often it looks.
+func (a *attempt) pause(now time.Duration) time.Duration {
+	if a.resting && now < a.retryAt {
+		return a.retryAt - now
+	}
+	return max(min((now-a.began)/10, time.Second), pollPause)
 }
 
 func (r result) isDue() bool { return r.status == due || r.status == dueWhenIdle }

@@ -137,7 +137,7 @@ func (e endPools) poll(x *execution) result {
 		err = p.killBatch(x)
 	}
 	if err == nil && len(p.queue) > 0 {
-		x.lane.attempt.retryAt = x.s.Now() + workload.CacheRest
+		x.lane.attempt.resting, x.lane.attempt.retryAt = true, x.s.Now()+workload.CacheRest
 		return result{status: busy}
 	}
 	return p.report(x, e, err)

@@ -149,11 +149,13 @@ func TestALargePoolIsKilledInBatches(t *testing.T) {
 	for id := range uint64(3000) {
 		p.users[100+id] = "app"
 	}
+	began := p.at
 	p.closes = 150
 	_, last := p.switchover(nil)
 	require.Empty(t, p.users)
 	require.Equal(t, "3000 killed: app@web", last.Detail)
 	require.Equal(t, 3000/workload.IdleBatch+1, p.killRequests)
+	require.Less(t, p.at-began, 30*workload.CacheRest+time.Second, "in virtual time, only the rests lie between the batches")
 }
 
 func TestNoPoolIsKilledBesideAnEmoji(t *testing.T) {
