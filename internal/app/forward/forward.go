@@ -218,6 +218,21 @@ func (f *Forwarder) join(port Port, site string, host netip.Addr, failed []targe
 func (f *Forwarder) leave(l *link, host netip.Addr) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	l.remove(host)
+}
+
+// leaveSoon is leave for a caller that must not block. A poller also serves other clusters.
+func (f *Forwarder) leaveSoon(l *link, host netip.Addr) {
+	if !f.mu.TryLock() {
+		f.wg.Go(func() { f.leave(l, host) })
+		return
+	}
+	defer f.mu.Unlock()
+	l.remove(host)
+}
+
+// remove needs Forwarder.mu.
+func (l *link) remove(host netip.Addr) {
 	l.sessions.Add(-1)
 	if l.hosts[host]--; l.hosts[host] == 0 {
 		delete(l.hosts, host)

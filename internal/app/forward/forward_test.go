@@ -248,6 +248,6 @@ func TestProxyHeader(t *testing.T) {
 	require.Equal(t, "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n", header("[::ffff:192.0.2.1]:1", "[::ffff:192.0.2.2]:2"))
 	require.Equal(t, "PROXY TCP6 fe80::1 fe80::2 1 2\r\n", header("[fe80::1%eth0]:1", "[fe80::2%eth0]:2"))
 
-	_, err := readHandshakeResponse(bytes.NewBufferString(header("192.0.2.1:1", "192.0.2.2:2")))
+	_, err := readPacket(bytes.NewBufferString(header("192.0.2.1:1", "192.0.2.2:2")))
 	require.ErrorIs(t, err, errNotMySQL, "a client's own header is not passed on")
 }

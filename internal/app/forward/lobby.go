@@ -68,6 +68,17 @@ func (l *lobby) withdraw(w *waiter) bool {
 	return i >= 0
 }
 
+// awaitCrowd returns when it finds that a client waits for a place, or when ctx ends.
+func (l *lobby) awaitCrowd(ctx context.Context, lookEvery time.Duration) {
+	for !l.crowded() {
+		select {
+		case <-time.After(lookEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 func (l *lobby) crowded() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

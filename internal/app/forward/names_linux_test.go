@@ -23,7 +23,9 @@ func TestPortConnectsWhereTheServerWasReached(t *testing.T) {
 	f := New("main", nil, zerolog.Nop())
 	defer f.cancel()
 	f.Configure(Settings{Timeout: time.Minute})
-	g := newUpstream(f, address).greet(t.Context())
+	result := make(chan greeted, 1)
+	newUpstream(f, address).greet(t.Context(), nil, func(g greeted) { result <- g })
+	g := <-result
 	require.NoError(t, g.err)
 	require.NoError(t, g.conn.Close())
 }

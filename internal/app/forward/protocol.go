@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -83,28 +84,33 @@ func (p packet) connectionID() uint32 {
 	return 0
 }
 
-// readPacket reads one packet and nothing beyond it. Memory grows with the bytes received, not the length announced.
-func readPacket(r io.Reader) (packet, error) {
-	header := make([]byte, headerSize)
-	if _, err := io.ReadFull(r, header); err != nil {
-		return nil, err
+// readPacket reads one packet and nothing beyond it.
+func readPacket(r io.Reader) (packet, error) { return packet(nil).complete(r) }
+
+// complete reads the rest of a packet. After an error it returns what has arrived, so that the caller can try again.
+// Memory grows with the bytes received, not the length announced.
+func (p packet) complete(r io.Reader) (packet, error) {
+	for {
+		size := headerSize
+		if len(p) >= headerSize {
+			size += int(binary.LittleEndian.Uint32(p) & 0xffffff)
+		}
+		switch {
+		case size > headerSize+maxLoginPacket:
+			return nil, errNotMySQL
+		case size == len(p):
+			return p, nil
+		}
+		step := min(size-len(p), smallBuffer)
+		p = slices.Grow(p, step)
+		n, err := io.ReadFull(r, p[len(p):len(p)+step])
+		if p = p[:len(p)+n]; err != nil {
+			return p, err
+		}
 	}
-	size := binary.LittleEndian.Uint32(header) & 0xffffff
-	if size > maxLoginPacket {
-		return nil, errNotMySQL
-	}
-	p := bytes.NewBuffer(header)
-	_, err := io.CopyN(p, r, int64(size))
-	return p.Bytes(), err
 }
 
-func readHandshakeResponse(r io.Reader) (packet, error) {
-	p, err := readPacket(r)
-	if err == nil && (p[headerSize-1] != 1 || len(p) < headerSize+2) {
-		return nil, errNotMySQL
-	}
-	return p, err
-}
+func (p packet) isHandshakeResponse() bool { return len(p) >= headerSize+2 && p[headerSize-1] == 1 }
 
 func errorPacket(code uint16, text string) packet {
 	payload := binary.LittleEndian.AppendUint16([]byte{markerError}, code)

@@ -10,9 +10,7 @@ import (
 )
 
 // relay sends the client's handshake response and starts to copy both ways, until the server closes, a side fails or the link is cut.
-// If it returns true, the session ends by itself.
-func (s *session) relay(response packet) bool {
-	s.client, s.server = adopt(s.client, s.server)
+func (s *session) relay(response packet) {
 	stop := context.AfterFunc(s.link.ctx, s.cut)
 	s.atEnd(func() { stop() })
 	began, encrypted := s.f.now(), response.requestsTLS()
@@ -28,20 +26,25 @@ func (s *session) relay(response packet) bool {
 	if s.settings.ProxyProtocol {
 		response = append(proxyproto.Header(s.client.RemoteAddr(), s.client.LocalAddr()), response...)
 	}
-	s.link.upstream.spend() // the server may reject the response as malformed
-	if _, err := s.server.Write(response); err != nil {
-		return false
+	// The server may reject the response as malformed.
+	s.link.upstream.afterSpending(func() { send(s.server, response, s.startStreams) })
+}
+
+// startStreams takes the result of sending the handshake response.
+func (s *session) startStreams(err error) {
+	if err != nil {
+		s.end()
+		return
 	}
 	s.f.wg.Add(1)
 	requests := &stream{s: s, from: s.client, to: s.server}
 	replies := &stream{s: s, from: s.server, to: s.client, replies: true}
 	requests.start()
-	if encrypted || s.relayLogin() {
+	if s.encrypted {
 		replies.start()
 	} else {
-		replies.end()
+		s.relayLogin(replies)
 	}
-	return true
 }
 
 // repliesEnded also ends the requests.
@@ -49,32 +52,64 @@ func (s *session) repliesEnded() {
 	defer s.f.wg.Done()
 	s.cancel()
 	_ = s.client.Close()
+	s.finishIfLast()
 }
 
 // requestsEnded ends the session. A client that has only finished sending still gets its replies.
 func (s *session) requestsEnded(finished bool) {
-	defer s.end()
-	if s.link.ctx.Err() == nil && !s.loggedIn.Load() && s.f.now()-s.connected < loginWindow {
-		s.link.upstream.spend() // closing may abort the handshake
-		if s.encrypted && s.port == Read {
-			s.f.wg.Go(s.link.upstream.recheck)
+	closeServer := func() {
+		if finished && s.link.ctx.Err() == nil {
+			closeWrite(s.server)
+			s.finishIfLast()
+		} else {
+			s.finish()
 		}
 	}
-	if finished && s.link.ctx.Err() == nil {
-		closeWrite(s.server)
-		<-s.ctx.Done()
+	mayAbortHandshake := s.link.ctx.Err() == nil && !s.loggedIn.Load() && s.f.now()-s.connected < loginWindow
+	if !mayAbortHandshake {
+		closeServer()
+		return
 	}
-	if s.link.ctx.Err() != nil {
-		s.cut()
+	s.link.upstream.afterSpending(func() {
+		if s.encrypted && s.port == Read {
+			s.link.upstream.recheck()
+		}
+		closeServer()
+	})
+}
+
+// finishIfLast leaves it to the other stream to finish the session, unless that has done the same.
+func (s *session) finishIfLast() {
+	if s.endedStreams.Add(1) == 2 {
+		s.finish()
 	}
 }
 
-// relayLogin copies the server's packets until it accepts the login, and reports whether it did.
-func (s *session) relayLogin() bool {
-	for !s.loggedIn.Load() {
-		p, err := readPacket(s.server)
+func (s *session) finish() {
+	if s.link.ctx.Err() != nil {
+		s.cut()
+	}
+	s.end()
+}
+
+// relayLogin copies the server's packets until it accepts the login, and then starts the stream of replies.
+func (s *session) relayLogin(replies *stream) {
+	delivered := func(err error) {
 		if err != nil {
-			return false
+			replies.end()
+			return
+		}
+		s.flow.delivered(s.f.now())
+		if s.loggedIn.Load() {
+			replies.start()
+		} else {
+			s.relayLogin(replies)
+		}
+	}
+	receive(s.server, func(p packet, err error) {
+		if err != nil {
+			replies.end()
+			return
 		}
 		if p.is(markerOK) {
 			s.loggedIn.Store(true)
@@ -84,12 +119,8 @@ func (s *session) relayLogin() bool {
 			s.link.upstream.avoid()
 		}
 		s.flow.reply(s.f.now(), p)
-		if _, err := s.client.Write(p); err != nil {
-			return false
-		}
-		s.flow.delivered(s.f.now())
-	}
-	return true
+		send(s.client, p, delivered)
+	})
 }
 
 // hold waits until data may be passed on, and returns false if it must not be. It is nil if there is nothing to wait for.

@@ -42,6 +42,13 @@ type session struct {
 	cancel   context.CancelFunc
 	cleanups []func()
 
+	// response is the client's first packet, and accept goes on with it. arrivals counts how many of the two are set.
+	response packet
+	accept   func()
+	arrivals atomic.Int32
+	// endedStreams counts the streams that have ended and leave the other one to finish.
+	endedStreams atomic.Int32
+
 	link       *link
 	server     net.Conn
 	loggedIn   atomic.Bool
@@ -58,161 +65,194 @@ type session struct {
 	tlsReads int
 }
 
-// run returns once the client has logged in, so that an idle connection needs no goroutine.
+// run returns once it has dialed a server. The later steps need a goroutine only if they have to wait; see exchange.go.
 func (s *session) run() {
-	if !s.begin() {
-		s.end()
-	}
+	s.client = adopt(s.client)
+	s.atEnd(func() { _ = s.client.Close() })
+	s.ctx, s.cancel = context.WithCancel(s.f.ctx)
+	s.atEnd(s.cancel)
+	// Reading from the start also notices a client that gives up while it is held.
+	receive(s.client, func(p packet, err error) {
+		if err != nil || !p.isHandshakeResponse() {
+			s.cancel()
+			return
+		}
+		s.response = p
+		s.arrive()
+	})
+	s.stats.waiting.Add(1)
+	s.connect(&search{deadline: s.f.now() + s.settings.Hold})
 }
 
 // atEnd is a defer statement for the whole session.
 func (s *session) atEnd(f func()) { s.cleanups = append(s.cleanups, f) }
 
+// end must not block.
 func (s *session) end() {
 	for _, f := range slices.Backward(s.cleanups) {
 		f()
 	}
 }
 
-// begin reports whether the session has been handed to its streams.
-func (s *session) begin() bool {
-	s.atEnd(func() { _ = s.client.Close() })
-	ctx, cancel := context.WithCancel(s.f.ctx)
-	s.ctx, s.cancel = ctx, cancel
-	s.atEnd(cancel)
-	// Reading from the start also notices a client that gives up while it is held.
-	response := make(chan packet, 1)
-	s.f.wg.Go(func() {
-		if p, err := readHandshakeResponse(s.client); err == nil {
-			response <- p
-		} else {
-			cancel()
-		}
-	})
-	greeting, err := s.connect(ctx)
-	if refusal := (refusedError{}); errors.As(err, &refusal) {
-		_, _ = s.client.Write(refusal)
-		return false
-	}
-	if err != nil {
-		if ctx.Err() == nil {
-			s.stats.noServer.Add(1)
-			s.refuse(sqlcode.UnknownError, err)
-		}
-		return false
-	}
-	stop := context.AfterFunc(s.link.ctx, cancel)
-	s.atEnd(func() {
-		stop()
-		_ = s.server.Close()
-		s.leaveLobby()
-		s.f.leave(s.link, s.host)
-	})
-
-	_, _ = s.client.Write(greeting) // the reader notices a broken connection
-	if p := s.awaitResponse(ctx, response); p != nil {
-		return s.relay(p)
-	}
-	_ = s.client.Close()
-	s.stats.aborted.Add(1)
-	s.link.upstream.abort(s.server)
-	return false
-}
-
-// awaitResponse returns nil if the client leaves or stays silent.
-func (s *session) awaitResponse(ctx context.Context, response <-chan packet) packet {
-	timeout := time.After(s.link.upstream.responseTimeout())
-	for {
-		select {
-		case p := <-response:
-			return p
-		case <-ctx.Done():
-			return nil
-		case <-timeout:
-			return nil
-		case <-time.After(crowdedPatience):
-			if len(response) == 0 && s.link.upstream.lobby.crowded() {
-				return nil
-			}
-		}
-	}
+// search is what a client's attempts to connect have found so far.
+type search struct {
+	deadline         time.Duration
+	failed           []target
+	failure, refusal error
 }
 
 // connect holds the client until a server has sent its greeting. Until then the client has
 // received nothing, so another server can be tried.
-func (s *session) connect(ctx context.Context) (packet, error) {
-	s.stats.waiting.Add(1)
-	defer s.stats.waiting.Add(-1)
-	deadline := s.f.now() + s.settings.Hold
-	var failed []target
-	var failure, refusal error
-	for ctx.Err() == nil {
-		l, current := s.f.join(s.port, s.settings.Site, s.host, failed)
+func (s *session) connect(tried *search) {
+	l, to, err := s.awaitLink(tried)
+	if err != nil {
+		s.stats.waiting.Add(-1)
+		s.turnAway(err)
+		return
+	}
+	retry := func(err error) {
+		s.f.leave(l, s.host)
+		tried.failed = append(tried.failed, l.target)
+		if errors.As(err, new(refusedError)) {
+			tried.refusal = err
+		}
+		tried.failure = fmt.Errorf("cannot connect to %s: %s. %s", to.name, s.disclose(err.Error(), "it does not answer"), seeExplain)
+		s.connect(tried)
+	}
+	s.attempt(l, func(greeting packet, err error) {
+		if err != nil {
+			go retry(err)
+			return
+		}
+		s.stats.waiting.Add(-1)
+		s.greet(greeting)
+	})
+}
+
+// awaitLink joins the next link to try.
+func (s *session) awaitLink(tried *search) (*link, route, error) {
+	for s.ctx.Err() == nil {
+		l, current := s.f.join(s.port, s.settings.Site, s.host, tried.failed)
 		if l != nil {
 			to := current.targets[l.target]
 			if to.mysql && s.settings.ProxyProtocol {
 				s.f.leave(l, s.host)
-				return nil, errNoProxyProtocol
+				return nil, route{}, errNoProxyProtocol
 			}
-			greeting, err := s.attempt(ctx, l)
-			if err == nil {
-				return greeting, nil
-			}
-			s.f.leave(l, s.host)
-			failed = append(failed, l.target)
-			if errors.As(err, new(refusedError)) {
-				refusal = err
-			}
-			failure = fmt.Errorf("cannot connect to %s: %s. %s", to.name, s.disclose(err.Error(), "it does not answer"), seeExplain)
-			continue
+			return l, to, nil
 		}
-		if refusal != nil {
-			return nil, refusal
+		if tried.refusal != nil {
+			return nil, route{}, tried.refusal
 		}
-		wait := deadline - s.f.now()
-		if len(failed) > 0 {
+		wait := tried.deadline - s.f.now()
+		if len(tried.failed) > 0 {
 			wait = min(wait, retryPause)
 		} else {
-			failure = s.noRoute(current.routes)
+			tried.failure = s.noRoute(current.routes)
 		}
 		if wait <= 0 {
-			return nil, fmt.Errorf("%w (waited %v)", failure, s.settings.Hold)
+			return nil, route{}, fmt.Errorf("%w (waited %v)", tried.failure, s.settings.Hold)
 		}
-		failed = nil
+		tried.failed = nil
 		select {
 		case <-current.replaced:
 		case <-time.After(wait):
-		case <-ctx.Done():
+		case <-s.ctx.Done():
 		}
 	}
-	return nil, ctx.Err()
+	return nil, route{}, s.ctx.Err()
 }
 
-func (s *session) attempt(ctx context.Context, l *link) (packet, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(l.ctx, cancel)()
+func (s *session) attempt(l *link, then func(packet, error)) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	stop := context.AfterFunc(l.ctx, cancel)
+	finish := func(greeting packet, err error) {
+		stop()
+		cancel()
+		then(greeting, err)
+	}
 	u := l.upstream
-	entering, stop := context.WithTimeout(ctx, s.settings.Timeout)
-	defer stop()
+	entering, entered := context.WithTimeout(ctx, s.settings.Timeout)
 	leave, err := u.lobby.enter(entering, u.limits.Load().lobbySize(), s.arrived)
+	entered()
 	if err != nil {
-		return nil, err
+		finish(nil, err)
+		return
 	}
-	connecting, stop := context.WithTimeout(ctx, s.settings.Timeout)
-	defer stop()
-	g := u.connect(connecting)
-	if g.greeting.is(markerError) {
-		_ = g.conn.Close()
-		u.avoid()
-		g.err = refusedError(g.greeting)
+	connecting, connected := context.WithTimeout(ctx, s.settings.Timeout)
+	u.connect(connecting, s.client, func(g greeted) {
+		connected()
+		if g.greeting.is(markerError) {
+			_ = g.conn.Close()
+			u.avoid()
+			g.err = refusedError(g.greeting)
+		}
+		if g.err != nil {
+			leave()
+			finish(nil, g.err)
+			return
+		}
+		s.link, s.server, s.leaveLobby, s.id = l, g.conn, leave, g.greeting.connectionID()
+		finish(g.greeting, nil)
+	})
+}
+
+// turnAway ends a session that has found no server.
+func (s *session) turnAway(err error) {
+	defer s.end()
+	if refusal, ok := errors.AsType[refusedError](err); ok {
+		_, _ = s.client.Write(refusal)
+	} else if s.ctx.Err() == nil {
+		s.stats.noServer.Add(1)
+		s.refuse(sqlcode.UnknownError, err)
 	}
-	if g.err != nil {
-		leave()
-		return nil, g.err
+}
+
+// greet passes on the server's greeting.
+func (s *session) greet(greeting packet) {
+	stop := context.AfterFunc(s.link.ctx, s.cancel)
+	s.atEnd(func() {
+		stop()
+		_ = s.server.Close()
+		s.leaveLobby()
+		s.f.leaveSoon(s.link, s.host)
+	})
+	send(s.client, greeting, func(error) { s.expectResponse() }) // the reader notices a broken connection
+}
+
+// expectResponse leads to relay, or to drop if the client leaves or stays silent.
+func (s *session) expectResponse() {
+	u := s.link.upstream
+	waiting, stopWaiting := context.WithTimeout(s.ctx, u.responseTimeout())
+	claim := context.AfterFunc(waiting, s.drop)
+	patience := time.AfterFunc(crowdedPatience, func() {
+		u.lobby.awaitCrowd(waiting, crowdedPatience)
+		stopWaiting()
+	})
+	s.accept = func() {
+		if claim() {
+			patience.Stop()
+			stopWaiting()
+			s.relay(s.response)
+		}
 	}
-	s.link, s.server, s.leaveLobby, s.id = l, g.conn, leave, g.greeting.connectionID()
-	return g.greeting, nil
+	s.arrive()
+}
+
+// arrive goes on once the response has both come and been expected, in either order.
+func (s *session) arrive() {
+	if s.arrivals.Add(1) == 2 {
+		s.accept()
+		s.accept, s.response = nil, nil // an idle connection needs neither
+	}
+}
+
+// drop ends a session whose client has not answered the greeting.
+func (s *session) drop() {
+	defer s.end()
+	_ = s.client.Close()
+	s.stats.aborted.Add(1)
+	s.link.upstream.abort(s.server)
 }
 
 func (s *session) noRoute(r routes) error {

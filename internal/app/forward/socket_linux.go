@@ -42,16 +42,24 @@ type socket struct {
 	watched uint32
 }
 
-// adopt moves both connections of a session to one poller. One that cannot be moved is returned as it is.
-func adopt(client, server net.Conn) (_, _ net.Conn) {
+// adopt moves a client's connection to a poller. One that cannot be moved is returned as it is.
+func adopt(client net.Conn) net.Conn {
 	if _, ok := client.(*net.TCPConn); !ok {
-		return client, server
+		return client
 	}
 	p, err := nextPoller()
 	if err != nil {
-		return client, server
+		return client
 	}
-	return p.adopt(client), p.adopt(server)
+	return p.adopt(client)
+}
+
+// adoptBeside moves a server's connection to the poller of its client, if that has one.
+func adoptBeside(client, server net.Conn) net.Conn {
+	if s, ok := client.(*socket); ok {
+		return s.poller.adopt(server)
+	}
+	return server
 }
 
 // adopt closes the original descriptor, since the runtime would otherwise wake a thread for all that arrives.
@@ -170,7 +178,7 @@ func (s *socket) Close() error {
 	s.mu.Unlock()
 	for _, w := range handlers {
 		if w != nil {
-			w.ready(nil)
+			go w.ready(nil) // it may end the session, which needs locks that the caller holds
 		}
 	}
 	return err

@@ -56,8 +56,8 @@ func (w *wired) pair() (near, far *net.TCPConn) {
 	return near, far
 }
 
-// session returns the outer ends of a connection that has logged in.
-func (w *wired) session() (client, server *net.TCPConn) {
+// dialedSession returns the outer ends of a connection on which nothing has been sent.
+func (w *wired) dialedSession() (client, server *net.TCPConn) {
 	client, accepted := w.pair()
 	server, dialed := w.pair()
 	w.dialed <- dialed
@@ -66,7 +66,19 @@ func (w *wired) session() (client, server *net.TCPConn) {
 	} else {
 		w.Handle(accepted, Write)
 	}
+	return client, server
+}
+
+// greetedSession is dialedSession after the greeting.
+func (w *wired) greetedSession() (client, server *net.TCPConn) {
+	client, server = w.dialedSession()
 	w.passes(server, client, "s1")
+	return client, server
+}
+
+// session is dialedSession after the login.
+func (w *wired) session() (client, server *net.TCPConn) {
+	client, server = w.greetedSession()
 	w.passes(client, server, "\x00\x02")
 	w.passes(server, client, "\x00")
 	return client, server

@@ -94,6 +94,7 @@ func (st *stream) afterWrite() {
 	}
 }
 
+// end must not block.
 func (st *stream) end() {
 	if st.replies {
 		st.s.repliesEnded()

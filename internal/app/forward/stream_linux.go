@@ -27,7 +27,7 @@ func (st *stream) poll() bool {
 // next waits for more data, or ends the stream.
 func (st *polledStream) next(ok bool) {
 	if !ok || st.src.notify(receiving, st) != nil {
-		go st.end()
+		st.end()
 	}
 }
 

@@ -76,7 +76,7 @@ func (u *upstream) spend() {
 	u.turn <- struct{}{}
 	defer func() { <-u.turn }()
 	now := u.f.now()
-	if allowed := u.left.Add(-1) >= 0 && now < u.expiresAt; allowed || now < u.retryAt {
+	if u.take(now) {
 		return
 	}
 	limits, err := u.logIn()
@@ -90,6 +90,30 @@ func (u *upstream) spend() {
 	u.limits.Store(&limits)
 	u.left.Store(limits.allowance() - 1)
 	u.expiresAt = now + limitsMaxAge
+}
+
+// take spends from the allowance, and reports false if a login must renew that first. The caller has the turn.
+func (u *upstream) take(now time.Duration) bool {
+	allowed := u.left.Add(-1) >= 0 && now < u.expiresAt
+	return allowed || now < u.retryAt
+}
+
+// afterSpending is spend for a caller that must not block.
+func (u *upstream) afterSpending(then func()) {
+	select {
+	case u.turn <- struct{}{}:
+		taken := u.take(u.f.now())
+		<-u.turn
+		if taken {
+			then()
+			return
+		}
+	default:
+	}
+	go func() {
+		u.spend()
+		then()
+	}()
 }
 
 // prepare renews the allowance while the first client of a new primary still waits for its greeting.
@@ -106,7 +130,8 @@ func (u *upstream) abort(conn net.Conn) {
 	u.spend()
 	if u.f.ctx.Err() == nil {
 		closeWrite(conn)
-		_ = conn.SetReadDeadline(time.Now().Add(abortTime))
+		timeout := time.AfterFunc(abortTime, func() { _ = conn.Close() })
+		defer timeout.Stop()
 		_, _ = io.Copy(io.Discard, conn)
 	}
 	_ = conn.Close()
@@ -126,11 +151,11 @@ func (u *upstream) logIn() (HandshakeLimits, error) {
 // avoid makes this server the read port's last choice for a while.
 func (u *upstream) avoid() { u.avoidUntil.Store(int64(u.f.now() + avoidFor)) }
 
-// recheck asks whether the server is full, after a login whose result was encrypted.
+// recheck asks in the background whether the server is full, after a login whose result was encrypted.
 func (u *upstream) recheck() {
 	now, at := u.f.now(), u.recheckAt.Load()
 	if int64(now) >= at && u.recheckAt.CompareAndSwap(at, int64(now+recheckEvery)) {
-		_, _ = u.logIn() // spend reports logins that fail
+		u.f.wg.Go(func() { _, _ = u.logIn() }) // spend reports logins that fail
 	}
 }
 
@@ -151,27 +176,35 @@ type greeted struct {
 	err      error
 }
 
-// connect opens a connection and reads the greeting.
-func (u *upstream) connect(ctx context.Context) greeted {
+// connect opens a connection for a client and reads the greeting. It blocks while it dials, even after ctx has ended,
+// but then is called at once in that case.
+func (u *upstream) connect(ctx context.Context, client net.Conn, then func(greeted)) {
 	select {
 	case u.ungreeted <- struct{}{}:
 	case <-ctx.Done():
-		return greeted{err: ctx.Err()}
+		then(greeted{err: ctx.Err()})
+		return
 	}
-	result := make(chan greeted, 1)
+	late := make(chan greeted, 1)
 	background, stop := context.WithCancel(u.f.ctx)
-	u.f.wg.Go(func() {
-		defer stop()
-		result <- u.greet(background)
+	claim := context.AfterFunc(ctx, func() {
+		u.abandon(late, stop)
+		then(greeted{err: ctx.Err()})
 	})
-	select {
-	case g := <-result:
+	u.greet(background, client, func(g greeted) {
+		stop()
+		if !claim() {
+			late <- g
+			return
+		}
 		<-u.ungreeted
-		return g
-	case <-ctx.Done():
-	}
-	// A frozen server would count every closed connection as soon as it resumes. So an abandoned
-	// attempt keeps its slot until the server answers, if there is a descriptor to spare.
+		then(g)
+	})
+}
+
+// abandon takes over an attempt that nobody awaits any more. A frozen server would count every closed connection as soon
+// as it resumes. So the attempt keeps its slot until the server answers, if there is a descriptor to spare.
+func (u *upstream) abandon(result <-chan greeted, stop context.CancelFunc) {
 	spare := u.f.budget.Acquire(1)
 	if !spare {
 		stop()
@@ -185,21 +218,25 @@ func (u *upstream) connect(ctx context.Context) greeted {
 		}
 		<-u.ungreeted
 	})
-	return greeted{err: ctx.Err()}
 }
 
-func (u *upstream) greet(ctx context.Context) greeted {
+func (u *upstream) greet(ctx context.Context, client net.Conn, then func(greeted)) {
 	dialing, cancel := context.WithTimeout(ctx, u.f.settings.Load().Timeout)
 	defer cancel()
 	conn, err := u.f.dial(dialing, "tcp", u.address)
 	if err != nil {
-		return greeted{err: err}
+		then(greeted{err: err})
+		return
 	}
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	greeting, err := readPacket(conn)
-	if err != nil {
-		_ = conn.Close()
-		return greeted{err: err}
-	}
-	return greeted{conn: conn, greeting: greeting}
+	conn = adoptBeside(client, conn)
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	receive(conn, func(greeting packet, err error) {
+		stop()
+		if err != nil {
+			_ = conn.Close()
+			then(greeted{err: err})
+			return
+		}
+		then(greeted{conn: conn, greeting: greeting})
+	})
 }
