@@ -1,18 +1,22 @@
 package bench
 
 import (
+	"database/sql"
 	"database/sql/driver"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-ha/lockstep/internal/test/binaries"
+	"github.com/lockstep-ha/lockstep/internal/test/testcert"
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
 )
 
@@ -88,6 +92,74 @@ func throughput(b *testing.B, proxies [2]proxy, threads int) {
 	}
 }
 
+// BenchmarkNewConnections has clients open a connection for each query, as PHP does. The ratios compare CPU time.
+func BenchmarkNewConnections(b *testing.B) {
+	program := testdb.Program(b, "haproxy", "haproxy")
+	cert, key := testcert.Write(b, b.TempDir(), 1)
+	c := served(b, 3, "--ssl-cert="+cert, "--ssl-key="+key)
+	haproxy := start(b, program, "-f", haproxyConfig, c.Primary())
+	write := proxy{port: c.writePort, pid: c.daemon.Process.Pid}
+	read := proxy{port: int(number(b, c.config, `read_listen = ".*:(\d+)"`)), pid: write.pid}
+	for _, encrypted := range []bool{false, true} {
+		for _, clients := range []int{1, 16} {
+			b.Run(fmt.Sprintf("tls=%t/clients=%d", encrypted, clients), func(b *testing.B) {
+				visitors{clients, encrypted}.compare(b, haproxy, write, read)
+			})
+		}
+	}
+}
+
+// visitors are clients that send one query on each connection.
+type visitors struct {
+	clients   int
+	encrypted bool
+}
+
+// compare charges a port with the daemon's CPU time less what monitoring costs, which shows while the clients use HAProxy.
+func (v visitors) compare(b *testing.B, haproxy, write, read proxy) {
+	var monitoring, haproxyCosts, writeCosts, readCosts []float64
+	for range rounds {
+		before := processCPU(b, write.pid)
+		haproxyCosts = append(haproxyCosts, v.cost(b, haproxy, 0))
+		base := processCPU(b, write.pid) - before
+		monitoring = append(monitoring, base.Seconds()/roundSeconds)
+		writeCosts, readCosts = append(writeCosts, v.cost(b, write, base)), append(readCosts, v.cost(b, read, base))
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(median(monitoring), "monitoring-cores")
+	b.ReportMetric(median(haproxyCosts), "haproxy-cpu-µs/connection")
+	b.ReportMetric(median(writeCosts), "lockstepd-cpu-µs/connection")
+	b.ReportMetric(median(writeCosts)/median(haproxyCosts), "ratio")
+	b.ReportMetric(median(readCosts)/median(haproxyCosts), "read-port-ratio")
+}
+
+// cost runs one round, and returns the proxy's CPU time beyond base, in microseconds for each connection.
+func (v visitors) cost(b *testing.B, p proxy, base time.Duration) float64 {
+	dsn := p.dsn()
+	if v.encrypted {
+		dsn += "?tls=skip-verify"
+	}
+	db, err := sql.Open("mysql", dsn)
+	require.NoError(b, err)
+	defer db.Close()
+	db.SetConnMaxLifetime(time.Nanosecond) // no connection is used twice
+	var queries atomic.Int64
+	var group errgroup.Group
+	before, end := processCPU(b, p.pid), time.Now().Add(roundSeconds*time.Second)
+	for range v.clients {
+		group.Go(func() (err error) {
+			for ; err == nil && time.Now().Before(end); queries.Add(1) {
+				err = db.QueryRowContext(b.Context(), "SELECT 1").Scan(new(int))
+			}
+			return err
+		})
+	}
+	require.NoError(b, group.Wait())
+	spent := processCPU(b, p.pid) - before - base
+	require.Equal(b, queries.Load(), db.Stats().MaxLifetimeClosed)
+	return float64(spent.Microseconds()) / float64(queries.Load())
+}
+
 // idle reports the peak resident memory of the whole process with logged-in, idle connections.
 func (p proxy) idle(b *testing.B) {
 	for range idleConnections {
@@ -119,6 +191,6 @@ func (p proxy) await(b *testing.B) {
 	}, time.Minute, 50*time.Millisecond, p.name)
 }
 
-func (p proxy) connect() (driver.Conn, error) {
-	return mysql.MySQLDriver{}.Open(fmt.Sprintf("%s:%s@tcp(127.0.0.1:%d)/", user, password, p.port))
-}
+func (p proxy) connect() (driver.Conn, error) { return mysql.MySQLDriver{}.Open(p.dsn()) }
+
+func (p proxy) dsn() string { return fmt.Sprintf("%s:%s@tcp(127.0.0.1:%d)/", user, password, p.port) }
