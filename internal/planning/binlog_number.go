@@ -28,6 +28,14 @@ func setHistory(t topology.Server, position, state string, next uint64) []string
 	return set
 }
 
+// hastenReset precedes setHistory. MariaDB's RESET MASTER would wait up to a second for InnoDB to flush by itself.
+func hastenReset(t topology.Server) []string {
+	if t.Flavor == topology.MySQL {
+		return nil
+	}
+	return []string{"FLUSH LOCAL ENGINE LOGS"}
+}
+
 // continueNumbering returns the step that rotates the empty binary log of t up to a number; none for an unknown number.
 func continueNumbering(t topology.Server, next uint64) []Step {
 	if next <= 1 {

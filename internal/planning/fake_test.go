@@ -284,7 +284,8 @@ func (f *fake) statement(s *topology.Server, sql string) {
 		require.True(f.t, s.BinlogState.IsEmpty(), "it is refused where something is logged")
 		s.BinlogState = state(strings.Trim(strings.TrimPrefix(sql, "SET GLOBAL gtid_binlog_state="), "'"))
 		s.BinlogPos = s.BinlogState.Position()
-	case strings.HasPrefix(sql, "SET "), strings.HasPrefix(sql, "DO "), strings.HasPrefix(sql, "BACKUP STAGE "):
+	case strings.HasPrefix(sql, "SET "), strings.HasPrefix(sql, "DO "), strings.HasPrefix(sql, "BACKUP STAGE "),
+		sql == "FLUSH LOCAL ENGINE LOGS":
 	default:
 		f.t.Fatalf("statement on %s that no plan should contain: %s", s.Name, sql)
 	}

@@ -358,10 +358,7 @@ func withHistory(t topology.Server, history gtid.State) topology.Server {
 func removeGTIDs(t, after topology.Server, nextBinlog uint64) Step {
 	const unchanged = "fail if the server was written to since the save"
 	set := setHistory(t, after.CurrentPos.String(), after.BinlogState.String(), nextBinlog)
-	before := []string{historyGuard(t)}
-	if t.Flavor != topology.MySQL { // RESET MASTER would wait up to a second for InnoDB to flush by itself
-		before = []string{"FLUSH LOCAL ENGINE LOGS", historyGuard(t)}
-	}
+	before := append(hastenReset(t), historyGuard(t))
 	return newStep("remove GTIDs", t.Name, resetLimit, "the GTID history of "+t.Name+" matches its data, and its binary logs are deleted", statement{
 		sql: slices.Concat(before, set), shown: append([]string{unchanged}, set...), async: true, setsHistory: true,
 		tookEffect: func(s topology.Server) bool { return hasHistory(s, after) },

@@ -400,7 +400,7 @@ func (x *rebuildPlanner) setPosition(t, primary topology.Server, position gtid.P
 			logged = "what " + primary.Name + " had logged by then"
 		}
 		st.shown = slices.Concat(st.sql, setHistory(t, shown, logged, nextBinlog))
-		st.sql = append(st.sql, setHistory(t, position.String(), history.String(), nextBinlog)...)
+		st.sql = slices.Concat(st.sql, hastenReset(t), setHistory(t, position.String(), history.String(), nextBinlog))
 	}
 	if len(st.sql) == 0 {
 		return waitStep(name, t.Name, "its position came with the data", statementLimit, after, all())

@@ -326,7 +326,8 @@ func TestRebuildRuns(t *testing.T) {
 	sent := strings.Join(c.sent(0), "\n")
 	require.Contains(t, sent, "s3: STOP SLAVE '' IO_THREAD\n", "what it acknowledges must not be deleted")
 	require.Less(t, slices.Index(c.log, "s3: STOP SLAVE '' IO_THREAD"), slices.Index(c.log, "allow"))
-	require.Contains(t, sent, "s3: RESET MASTER; SET GLOBAL gtid_binlog_state='0-2-30,0-1-90'; SET GLOBAL gtid_slave_pos='0-1-90'\n")
+	require.Contains(t, sent,
+		"s3: FLUSH LOCAL ENGINE LOGS; RESET MASTER; SET GLOBAL gtid_binlog_state='0-2-30,0-1-90'; SET GLOBAL gtid_slave_pos='0-1-90'\n")
 	require.Equal(t, topology.Yes, c.server("s3").ReadOnly)
 	require.Equal(t, "10.0.0.1", c.server("s3").Replication[0].Host)
 }
@@ -495,7 +496,7 @@ func TestRebuildGoesOn(t *testing.T) {
 	require.Equal(t, operation.Done, r.Record.Outcome, "%+v", r.Record)
 	require.Empty(t, c.begins, "nothing is copied twice")
 	require.Contains(t, strings.Join(c.sent(0), "\n"),
-		"s3: RESET MASTER; SET GLOBAL gtid_binlog_state='0-1-90'; SET GLOBAL gtid_slave_pos='0-1-90'\n")
+		"s3: FLUSH LOCAL ENGINE LOGS; RESET MASTER; SET GLOBAL gtid_binlog_state='0-1-90'; SET GLOBAL gtid_slave_pos='0-1-90'\n")
 	require.Equal(t, []operation.Phase{operation.Over}, slices.Compact(c.notes))
 }
 

@@ -53,6 +53,8 @@ func (d *Dump) forgetReplication(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// RESET MASTER would wait up to a second for InnoDB to flush by itself.
+	statements = append(statements, "FLUSH LOCAL ENGINE LOGS")
 	for _, last := range logs { // archives keep binary logs by file name, so the numbering continues
 		statements = append(statements, fmt.Sprintf("RESET MASTER TO %d", number(strings.TrimPrefix(path.Ext(last), "."))+1))
 	}
