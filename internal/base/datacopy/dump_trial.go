@@ -59,17 +59,19 @@ func (d *Dump) try(ctx context.Context) (err error) {
 
 func (d *Dump) tryTables(ctx context.Context) error {
 	rename := d.sequenceRenamer()
-	createsFiles := false // the first plain table shows that, which a temporary one cannot
+	tried := map[string]bool{} // by family
 	for i, t := range d.tables {
 		d.report("trial", 100*float64(i)/float64(len(d.tables)), "")
-		plain := t.isPlain()
-		if plain && createsFiles && d.passesAsTemporary(ctx, t) {
+		plain, family := t.isPlain(), t.family()
+		if plain && tried[family] && d.passesAsTemporary(ctx, t) {
 			continue
 		}
 		if err := d.tryTable(ctx, t, rename); err != nil {
 			return d.refusal(t.object, err)
 		}
-		createsFiles = createsFiles || plain
+		if plain {
+			tried[family] = true
+		}
 	}
 	return nil
 }

@@ -21,10 +21,27 @@ var plainBody = regexp.MustCompile(`^ \(\n` +
 	`\) ENGINE=InnoDB(?: AUTO_INCREMENT=\d+)? DEFAULT CHARSET=\w+ COLLATE=\w+(?: ROW_FORMAT=(?:DYNAMIC|COMPACT))?` +
 	`(?: COMMENT=` + quoted + `)?$`)
 
+var (
+	foreignKey    = regexp.MustCompile(`,\n  CONSTRAINT ` + quotedName + ` FOREIGN KEY .*[^,\n]`)
+	autoIncrement = regexp.MustCompile(`(\n\) ENGINE=InnoDB) AUTO_INCREMENT=\d+`)
+)
+
+// temporaryBody lacks the foreign keys, which a temporary table cannot have. They do not affect the rows of a load.
+func (t *table) temporaryBody() string { return foreignKey.ReplaceAllString(t.body, "") }
+
+// family is the same for plain tables of which one must be tried as a real table. That shows that the target can create
+// their files, and accepts their foreign keys.
+func (t *table) family() string {
+	if !foreignKey.MatchString(t.body) {
+		return ""
+	}
+	return autoIncrement.ReplaceAllString(t.body, "$1")
+}
+
 // maxPlainChunk keeps large rows out of the temporary tablespace, which shrinks only when the server restarts.
 const maxPlainChunk = 2 * chunkSize
 
-// isPlain reports whether a temporary table shows all that the trial of a real one would.
+// isPlain reports whether a temporary table shows all that the trial of a real one would, once its family has been tried.
 func (t *table) isPlain() bool {
 	special := func(c column) bool {
 		usesSequence := strings.Contains(c.initial, "val(")
@@ -32,14 +49,15 @@ func (t *table) isPlain() bool {
 	}
 	unusual := func(c chunk) bool { return c.odd || c.size > maxPlainChunk }
 	return len(t.triggers) == 0 && !slices.ContainsFunc(t.columns, special) && !slices.ContainsFunc(t.chunks, unusual) &&
-		!strings.Contains(t.body, " USING HASH") && plainBody.MatchString(t.body)
+		!strings.Contains(t.body, " USING HASH") && plainBody.MatchString(t.temporaryBody())
 }
 
 // passesAsTemporary tries a plain table. It compares the whole definition, because information_schema omits temporary tables.
 func (d *Dump) passesAsTemporary(ctx context.Context, t *table) bool {
-	create := t.withSettings("CREATE OR REPLACE TEMPORARY TABLE " + temporary + t.body)
+	body := t.temporaryBody()
+	create := t.withSettings("CREATE OR REPLACE TEMPORARY TABLE " + temporary + body)
 	created, err := d.target.row(ctx, append(create, "SHOW CREATE TABLE "+temporary)...)
-	if err != nil || created[1] != "CREATE TEMPORARY TABLE "+sqlquote.Identifier(temporaryTable.name)+t.body {
+	if err != nil || created[1] != "CREATE TEMPORARY TABLE "+sqlquote.Identifier(temporaryTable.name)+body {
 		return false
 	}
 	return d.loadRows(ctx, t, temporaryTable, sample(t.chunks)) == nil

@@ -19,6 +19,8 @@ func TestOnlyPlainTablesAreTriedAsTemporary(t *testing.T) {
 		keyed + ")",
 		"(id INT AUTO_INCREMENT PRIMARY KEY, j JSON, e ENUM('a','é') DEFAULT 'é', l CHAR(1) CHARSET latin1 COMMENT 'a\nb', " +
 			"at TIMESTAMP DEFAULT NOW() ON UPDATE NOW(), UNIQUE (l), KEY (e, at), CHECK (l>e)) AUTO_INCREMENT=7 COMMENT 'it''s'",
+		keyed + ", up INT, FOREIGN KEY (up) REFERENCES plain0 (id) ON DELETE CASCADE, FOREIGN KEY (id) REFERENCES plain1 (id))",
+		keyed + ", up INT, FOREIGN KEY (up) REFERENCES plain0 (id), CHECK (id>0))",
 		keyed + ", b LONGBLOB) ROW_FORMAT=COMPACT SELECT 1 AS id, REPEAT('x', 100000) AS b",
 	}
 	special := []string{
@@ -28,7 +30,6 @@ func TestOnlyPlainTablesAreTriedAsTemporary(t *testing.T) {
 		keyed + ") PAGE_COMPRESSED=1",
 		keyed + ") COMMENT 'a' ENCRYPTED=NO",
 		keyed + ") PARTITION BY HASH (id)",
-		keyed + ", up INT, FOREIGN KEY (up) REFERENCES plain0 (id))",
 		keyed + ", t TEXT, FULLTEXT (t))",
 		keyed + ", t TEXT, UNIQUE (t))",
 		keyed + ", g INT AS (id+1))",
@@ -80,4 +81,20 @@ func TestTemporaryTableRefusesWhatARealOneDoes(t *testing.T) {
 	table.chunks[0].sum--
 	table.body = strings.Replace(table.body, "DEFAULT 1", "DEFAULT 1.5", 1) // the target rounds it
 	require.ErrorIs(suite.Safety(t), d.try(t.Context()), errColumnDiffers)
+}
+
+func TestEachDefinitionWithForeignKeysIsTriedAsARealTable(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, "")
+	p.target.MustExec(t, "SET GLOBAL read_only=1")
+	for i := range 3 {
+		answer(t, p.Donor, fmt.Sprintf("CREATE DATABASE tenant%d; CREATE TABLE tenant%[1]d.t (id INT AUTO_INCREMENT PRIMARY KEY, "+
+			"up INT NOT NULL, FOREIGN KEY (up) REFERENCES t (id) ON DELETE CASCADE) AUTO_INCREMENT=1%[1]d", i))
+	}
+	d, err := NewDump(t.Context(), p.Job)
+	require.NoError(t, err)
+	t.Cleanup(d.Close)
+	require.Equal(t, d.tables[0].family(), d.tables[1].family())
+	d.tables[2].body = strings.Replace(d.tables[2].body, "CASCADE", "SET NULL", 1)
+	require.ErrorContains(suite.Safety(t), d.try(t.Context()), "`tenant2`.`t` cannot be copied exactly")
 }
