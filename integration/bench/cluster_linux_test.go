@@ -40,7 +40,19 @@ func served(b *testing.B, n int, args ...string) *cluster {
 // replicating starts servers that replicate asynchronously from s1.
 func replicating(b *testing.B, n int, args ...string) *cluster {
 	c := &cluster{tree: binaries.Current(b), dir: b.TempDir()}
-	c.Cluster = testdb.NewCluster(b, n, testdb.ClusterOptions{
+	c.Cluster = testdb.NewCluster(b, n, c.options(b, args...))
+	c.Primary().MustExec(b, append([]string{"SET GLOBAL read_only = 0"}, createAdmin...)...)
+	require.NoError(b, c.WaitSync(b.Context()))
+	c.savePassword(b)
+	return c
+}
+
+var createAdmin = []string{
+	"CREATE USER " + admin + " IDENTIFIED BY '" + password + "'", "GRANT ALL ON *.* TO " + admin + " WITH GRANT OPTION",
+}
+
+func (c *cluster) options(b *testing.B, args ...string) testdb.ClusterOptions {
+	return testdb.ClusterOptions{
 		Dir: b.TempDir(),
 		Server: testdb.Options{
 			Backend:  testdb.BackendProcess,
@@ -53,12 +65,11 @@ func replicating(b *testing.B, n int, args ...string) *cluster {
 			o.IncludeDir = filepath.Join(c.dir, o.Name)
 			require.NoError(b, os.Mkdir(o.IncludeDir, 0o700))
 		},
-	})
-	c.Primary().MustExec(b, "SET GLOBAL read_only = 0", "CREATE USER "+admin+" IDENTIFIED BY '"+password+"'",
-		"GRANT ALL ON *.* TO "+admin+" WITH GRANT OPTION")
-	require.NoError(b, c.WaitSync(b.Context()))
+	}
+}
+
+func (c *cluster) savePassword(b *testing.B) {
 	require.NoError(b, os.WriteFile(filepath.Join(c.dir, "admin.password"), []byte(password), 0o600))
-	return c
 }
 
 // asAdmin adds the administrator's account to the arguments of a command.
@@ -68,9 +79,13 @@ func (c *cluster) asAdmin(args ...string) []string {
 
 // prepare runs init and prepare, and installs the drop-ins.
 func (c *cluster) prepare(b *testing.B) {
+	var addresses []string
+	for _, s := range c.Servers {
+		addresses = append(addresses, s.Addr())
+	}
 	c.writePort = testdb.FreePort(b)
 	c.config = strings.NewReplacer(`:4006"`, fmt.Sprintf(`:%d"`, c.writePort), `:4008"`, fmt.Sprintf(`:%d"`, testdb.FreePort(b))).
-		Replace(c.ctl(b, c.asAdmin("init", "--timeout", "1m", "--from", c.Primary().Addr(), "--secrets", c.dir)...))
+		Replace(c.ctl(b, c.asAdmin("init", "--timeout", "1m", "--from", strings.Join(addresses, ","), "--secrets", c.dir)...))
 	file := filepath.Join(c.dir, "lockstep.toml")
 	require.NoError(b, os.WriteFile(file, []byte(c.config), 0o600))
 	c.ctl(b, c.asAdmin("prepare", "--timeout", "1m", "--apply", "--config", file, "--drop-ins", c.dir)...)
