@@ -40,6 +40,20 @@ func answers(s monitor.ServerView) bool { return s.Evidence == topology.Answered
 
 func locked(s monitor.ServerView) bool { return answers(s) && s.LockHeld != nil && *s.LockHeld }
 
+func (v view) interval() time.Duration {
+	return time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
+}
+
+// probedSince reports whether all answers in a view are to probes that were sent after an instant. A new tick does not prove that,
+// because it shows a slow server by its last answer. The ages count back from the request, so a slow reply makes them look older.
+func (v view) probedSince(since, askedAt time.Time) bool {
+	old := func(s monitor.ServerView) bool {
+		age := time.Duration(s.ProbeAgeMS+1) * time.Millisecond // the monitor rounds down
+		return answers(s) && askedAt.Add(-age).Before(since)
+	}
+	return slices.ContainsFunc(v.Servers, answers) && !slices.ContainsFunc(v.Servers, old)
+}
+
 // witness reports a server that only votes.
 func witness(s monitor.ServerView) bool {
 	return s.Promotion == string(topology.MustNot) && len(s.Replication) == 0

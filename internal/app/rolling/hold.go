@@ -32,6 +32,14 @@ func (h *hold) request(ctx context.Context) error {
 	return nil
 }
 
+// hurry makes the monitor probe now instead of after its interval, as any command does. This one changes nothing.
+func (h *hold) hurry(ctx context.Context) {
+	if h.wanted {
+		// If it fails, the next tick comes anyway.
+		_ = h.cluster.Command(ctx, monitor.Command{Action: monitor.ActHoldRolling, Value: h.run, DryRun: true})
+	}
+}
+
 // keep renews the hold if that is due. The wall clock counts too, because the other stops while a laptop sleeps.
 func (h *hold) keep(ctx context.Context) error {
 	if !h.wanted || max(time.Since(h.renewedAt), time.Since(h.renewedAt.Round(0))) < renewEvery {

@@ -35,7 +35,7 @@ func (n *node) after(at time.Time, seconds int) bool {
 	return !n.down && at.Sub(n.started) >= time.Duration(seconds)*time.Second
 }
 
-// fake is a monitor that probes once a second, so its view is always somewhat old.
+// fake is a monitor that probes once a second, so its view is always somewhat old. With wakes, a command also makes it probe.
 type fake struct {
 	t        *testing.T
 	nodes    []*node
@@ -62,6 +62,9 @@ type fake struct {
 	goesAlone          bool
 	aloneFrom, aloneTo time.Time
 	notAlone           string
+	// probedAt is the time of the view, and woken is true if a command has come since.
+	probedAt     time.Time
+	wakes, woken bool
 }
 
 func (f *fake) alone() bool {
@@ -83,12 +86,22 @@ func (f *fake) node(name string) *node {
 }
 
 func (f *fake) View(context.Context) (monitor.View, error) {
-	now := time.Now()
-	if f.view.Tick == uint64(now.Unix()) {
-		return f.view, nil
+	if now := time.Now(); f.woken || now.Unix() != f.probedAt.Unix() {
+		f.view, f.probedAt, f.woken = f.probe(now), now, false
 	}
-	v := monitor.View{Cluster: "main", Tick: uint64(now.Unix()), Primary: &monitor.Endpoint{Name: f.primary}, Readiness: readiness.Blocked(f.blockers...)}
+	v := f.view
+	v.Servers = slices.Clone(v.Servers)
+	for i := range v.Servers {
+		v.Servers[i].ProbeAgeMS = time.Since(f.probedAt).Milliseconds()
+	}
+	return v, nil
+}
+
+func (f *fake) probe(now time.Time) monitor.View {
+	v := monitor.View{Cluster: "main", Tick: f.view.Tick + 1, Primary: &monitor.Endpoint{Name: f.primary},
+		Readiness: readiness.Blocked(f.blockers...)}
 	v.Monitor = monitor.MonitorView{Role: election.Primary, Majority: election.Tally{Mode: f.mode}}
+	v.Monitor.Timing.IntervalMS = time.Second.Milliseconds()
 	for _, n := range f.nodes {
 		s := monitor.ServerView{Name: n.name, Source: n.source, Votes: n.votes, Version: n.version, ReadOnly: new(n.name != f.primary),
 			LockHeld: new(n.after(now, 15)), LagMS: new(int64(0)), Evidence: "refused", Unfit: n.unfit}
@@ -135,11 +148,14 @@ func (f *fake) View(context.Context) (monitor.View, error) {
 	if f.outage != nil && f.outage() {
 		v.Outage = &monitor.OutageView{Text: "writes are blocked"}
 	}
-	f.view = v
-	return v, nil
+	return v
 }
 
 func (f *fake) Command(_ context.Context, c monitor.Command) error {
+	if f.wakes {
+		time.Sleep(5 * time.Millisecond)
+		f.woken = true
+	}
 	if c.Action == monitor.ActHoldRolling || c.Action == monitor.ActReleaseRolling {
 		return f.hold(c)
 	}

@@ -11,8 +11,12 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// drainTime is how long open transactions may take. Maintenance ends the connections that remain.
-const drainTime = 30 * time.Second
+const (
+	// drainTime is how long open transactions may take. Maintenance ends the connections that remain.
+	drainTime = 30 * time.Second
+	// noticeIntervals is how long a Go router may take to notice a drain. No view counts its connections.
+	noticeIntervals = 2
+)
 
 // takeOut drains a server and puts it into maintenance. When it returns, the cluster can do without the server.
 func (r *Run) takeOut(ctx context.Context, name string) (monitor.ServerView, error) {
@@ -38,7 +42,7 @@ func (r *Run) takeOut(ctx context.Context, name string) (monitor.ServerView, err
 		p.Current, p.WasDrained = name, has(v.server(name), topology.LabelDrained)
 	}
 	for {
-		if err := r.withdraw(ctx, name); err != nil {
+		if err := r.withdraw(ctx, name, noticeIntervals*v.interval()); err != nil {
 			return monitor.ServerView{}, err
 		}
 		// Draining takes time, in which another server may have failed, and an outage may have ended the maintenance.
@@ -59,8 +63,8 @@ func (r *Run) takeOut(ctx context.Context, name string) (monitor.ServerView, err
 	}
 }
 
-// withdraw drains the current server, and then puts it into maintenance.
-func (r *Run) withdraw(ctx context.Context, name string) error {
+// withdraw drains the current server, for at least the time of notice, and then puts it into maintenance.
+func (r *Run) withdraw(ctx context.Context, name string, notice time.Duration) error {
 	if err := r.journal.save(r.progress); err != nil {
 		return err
 	}
@@ -71,7 +75,7 @@ func (r *Run) withdraw(ctx context.Context, name string) error {
 		}
 	}
 	deadline := time.Now().Add(drainTime)
-	if _, err := r.await(ctx, drainTime+r.brief(), func(v view) string {
+	if _, err := r.awaitAfter(ctx, notice, drainTime+r.brief(), func(v view) string {
 		if s := v.server(name); !s.Drained() && time.Now().Before(deadline) {
 			return fmt.Sprintf("%s is not drained yet (%d connections)", name, s.Connections)
 		}
@@ -122,8 +126,7 @@ func (r *Run) bringBack(ctx context.Context) error {
 	if err := r.rejoin(ctx, name); err != nil {
 		return err
 	}
-	v, err = r.await(ctx, r.Patience, func(v view) string { return v.behind(v.server(name)) })
-	if err != nil {
+	if v, err = r.awaitCaughtUp(ctx, name); err != nil {
 		return err
 	}
 	if !p.WasDrained {
@@ -134,6 +137,17 @@ func (r *Run) bringBack(ctx context.Context) error {
 	p.Done, p.Current, p.Ran = append(p.Done, name), "", false
 	r.Report(fmt.Sprintf("%s: done, version %s (%d of %d)", name, v.server(name).Version, len(p.Done), len(p.Done)+len(v.remaining(p))))
 	return r.journal.save(p)
+}
+
+// awaitCaughtUp looks again an interval after the server has caught up. Replication that has just started may yet fail, and the
+// monitor's background checks of a restarted server answer between its probes.
+func (r *Run) awaitCaughtUp(ctx context.Context, name string) (view, error) {
+	behind := func(v view) string { return v.behind(v.server(name)) }
+	v, err := r.await(ctx, r.Patience, behind)
+	if err != nil {
+		return v, err
+	}
+	return r.awaitAfter(ctx, v.interval(), r.Patience, behind)
 }
 
 // rejoin starts the replication of a server, unless it runs or auto_rejoin is quicker.

@@ -56,24 +56,37 @@ const stale = "the monitor has not probed the servers again"
 
 // await returns a view of a settled monitor that meets a condition. Its probes were sent after await was called:
 // an older view would still show a server as it was before its restart.
-func (r *Run) await(ctx context.Context, limit time.Duration, missing func(view) string) (v view, err error) {
-	var first *view
-	err = r.poll(ctx, limit, func() string {
-		r.askedAt = time.Now()
-		now, err := r.Cluster.View(ctx)
+func (r *Run) await(ctx context.Context, limit time.Duration, missing func(view) string) (view, error) {
+	return r.awaitAfter(ctx, 0, limit, missing)
+}
+
+// awaitAfter is await for probes that are sent after a pause. The limit begins after that pause.
+func (r *Run) awaitAfter(ctx context.Context, pause, limit time.Duration, missing func(view) string) (v view, err error) {
+	since, hurried := time.Now().Add(pause), false
+	err = r.poll(ctx, pause+limit, func() string {
+		now, err := r.view(ctx)
+		if err == nil && !hurried && !r.askedAt.Before(since) && !now.probedSince(since, r.askedAt) {
+			hurried = true
+			r.hold.hurry(ctx)
+			now, err = r.view(ctx)
+		}
 		if err != nil {
 			return err.Error()
 		}
-		if v = (view{now}); first == nil || v.Monitor.Name != first.Monitor.Name || v.Tick < first.Tick {
-			first = &view{now}
-		}
+		v = now
 		r.relieve(ctx, v)
-		if why := v.unsettled(); why != "" || v.Tick < first.Tick+2 { // the next tick may have begun already
+		if why := v.unsettled(); why != "" || !v.probedSince(since, r.askedAt) {
 			return cmp.Or(why, stale)
 		}
 		return missing(v)
 	})
 	return v, err
+}
+
+func (r *Run) view(ctx context.Context) (view, error) {
+	r.askedAt = time.Now()
+	v, err := r.Cluster.View(ctx)
+	return view{v}, err
 }
 
 // look returns the next view of a settled monitor.
