@@ -6,10 +6,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -34,73 +32,113 @@ const (
 	applicationTables = " WHERE TABLE_SCHEMA NOT IN ('mysql','sys','information_schema','performance_schema')"
 	// largeTable is the number of rows from which a table without a key limits a flashback to 1,000 changes or fewer.
 	largeTable = 50_000
+	// longestCondition keeps a statement within a max_allowed_packet of 1 MB.
+	longestCondition = 512 << 10
 )
 
-// Find reads the definitions of all tables, which takes long on a server that has very many.
+// table is a row of information_schema.TABLES.
+type table struct{ name, kind, engine string }
+
+// Find reads the definitions of all tables. It opens as few as it can, because that takes ten times as long.
 func Find(query Query, flavor topology.Flavor) (found Obstacles, err error) {
-	memory, where, err := withoutMemory(query, flavor)
+	all, memory, err := list(query, flavor)
 	if err != nil {
 		return found, err
 	}
 	for _, name := range memory {
 		found.Irreversible = append(found.Irreversible, name+" (MEMORY)")
 	}
-	all, err := query("SELECT " + qualifiedName + ", TABLE_TYPE AS kind, ENGINE AS engine, TABLE_ROWS AS size FROM information_schema.TABLES" +
-		where + " AND ENGINE IS NOT NULL AND TABLE_TYPE<>'TEMPORARY' ORDER BY 1")
+	// Opening a MEMORY table would make a restarted replica errant, and MariaDB opens every table that is not excluded by its name.
+	where := applicationTables + " AND NOT " + named(memory)
+	reasons, keyless, err := definitions(query, flavor, where)
 	if err != nil {
 		return found, err
 	}
-	reasons, keyless, err := definitions(query, where)
-	if err != nil {
-		return found, err
-	}
-	for i := range all.Rows {
-		row := all.Row(i)
-		name, engine := row.String("name"), row.String("engine")
-		size, _ := strconv.Atoi(row.String("size"))
-		why := reasons[name]
-		if engine != "InnoDB" {
-			why = engine
+	var withoutKey []string
+	for _, t := range all {
+		why := reasons[t.name]
+		if t.engine != "InnoDB" {
+			why = t.engine
 		}
-		if kind := row.String("kind"); kind != "BASE TABLE" {
-			why = strings.ToLower(kind)
+		if t.kind != "BASE TABLE" {
+			why = strings.ToLower(t.kind)
 		}
 		if why != "" {
-			found.Irreversible = append(found.Irreversible, name+" ("+why+")")
-		} else if keyless[name] && size >= largeTable {
-			found.LargeWithoutKey = append(found.LargeWithoutKey, name)
+			found.Irreversible = append(found.Irreversible, t.name+" ("+why+")")
+		} else if keyless[t.name] {
+			withoutKey = append(withoutKey, t.name)
 		}
-		if flavor == topology.MySQL && !slices.Contains([]string{"InnoDB", "BLACKHOLE", "FEDERATED"}, engine) { // the last two have no rows of their own
-			found.Unclonable = append(found.Unclonable, name+" ("+engine+")")
+		// The last two have no rows of their own.
+		if flavor == topology.MySQL && !slices.Contains([]string{"InnoDB", "BLACKHOLE", "FEDERATED"}, t.engine) {
+			found.Unclonable = append(found.Unclonable, t.name+" ("+t.engine+")")
 		}
+	}
+	if found.LargeWithoutKey, err = large(query, where, withoutKey); err != nil {
+		return found, err
 	}
 	found.Cascading, err = cascading(query, flavor)
 	return found, err
 }
 
-// withoutMemory selects the tables that may be opened. A MEMORY table would make a restarted replica errant, and MariaDB
-// opens every table that is not excluded by its name.
-func withoutMemory(query Query, flavor topology.Flavor) (memory []string, where string, err error) {
-	if flavor == topology.MySQL {
-		return nil, applicationTables, nil
+// list opens no table. It returns MariaDB's MEMORY tables separately, including those in the schemas mysql and sys.
+func list(query Query, flavor topology.Flavor) (all []table, memory []string, err error) {
+	where := applicationTables
+	if flavor == topology.MariaDB {
+		where = " WHERE TABLE_SCHEMA NOT IN ('information_schema','performance_schema')" +
+			" AND (ENGINE='MEMORY' OR TABLE_SCHEMA NOT IN ('mysql','sys'))"
 	}
-	list, err := query(serversql.MemoryTables)
-	excluded := []string{"''"}
-	for i := range list.Rows {
-		name := list.Row(i).String("name")
-		memory, excluded = append(memory, name), append(excluded, fmt.Sprintf("'%X'", name))
+	rows, err := query("SELECT " + qualifiedName + ", TABLE_TYPE AS kind, ENGINE AS engine FROM information_schema.TABLES" +
+		where + " AND ENGINE IS NOT NULL AND TABLE_TYPE<>'TEMPORARY' ORDER BY 1")
+	for i := range rows.Rows {
+		row := rows.Row(i)
+		t := table{name: row.String("name"), kind: row.String("kind"), engine: row.String("engine")}
+		if flavor == topology.MariaDB && t.engine == "MEMORY" {
+			memory = append(memory, t.name)
+		} else {
+			all = append(all, t)
+		}
 	}
-	return memory, applicationTables + " AND HEX(CONCAT(TABLE_SCHEMA,'.',TABLE_NAME)) NOT IN (" + strings.Join(excluded, ",") + ")", err
+	return all, memory, err
+}
+
+// named is a condition that selects tables by their qualified names. MariaDB evaluates it before it opens a table.
+func named(names []string) string {
+	literals := []string{"''"}
+	for _, name := range names {
+		literals = append(literals, fmt.Sprintf("'%X'", name))
+	}
+	return "(HEX(CONCAT(TABLE_SCHEMA,'.',TABLE_NAME)) IN (" + strings.Join(literals, ",") + "))"
+}
+
+// large returns those of some tables that have many rows. It has to open them.
+func large(query Query, where string, names []string) ([]string, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	if only := named(names); len(only) <= longestCondition {
+		where += " AND " + only
+	}
+	rows, err := query(fmt.Sprintf("SELECT %s FROM information_schema.TABLES%s AND TABLE_ROWS>=%d", qualifiedName, where, largeTable))
+	isLarge := map[string]bool{}
+	for i := range rows.Rows {
+		isLarge[rows.Row(i).String("name")] = true
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !isLarge[name] }), err
 }
 
 // definitions returns what a flashback refuses in the columns and indexes of each table, and the tables without a key.
-func definitions(query Query, where string) (reasons map[string]string, keyless map[string]bool, err error) {
+func definitions(query Query, flavor topology.Flavor, where string) (reasons map[string]string, keyless map[string]bool, err error) {
 	// MariaDB ends the type of a compressed column, or of a temporal one in an old format, with a comment.
-	columns, err := query("SELECT " + qualifiedName + ", MAX(COLUMN_KEY='PRI') AS keyed, MAX(CASE WHEN COLUMN_NAME='FTS_DOC_ID' THEN 'column FTS_DOC_ID'" +
-		" WHEN COLUMN_TYPE LIKE '%COMPRESSED*/' THEN 'compressed column' WHEN COLUMN_TYPE LIKE '%*/' THEN 'old temporal format' END) AS why" +
-		" FROM information_schema.COLUMNS" + where + " GROUP BY TABLE_SCHEMA, TABLE_NAME" +
-		" UNION ALL SELECT " + qualifiedName + ", 1, IF(COLUMN_NAME IS NULL,'functional index','UNIQUE key USING HASH')" +
-		" FROM information_schema.STATISTICS" + where + " AND (COLUMN_NAME IS NULL OR INDEX_TYPE='HASH')")
+	statement := "SELECT " + qualifiedName + ", MAX(COLUMN_KEY='PRI') AS keyed," +
+		" MAX(CASE WHEN COLUMN_NAME='FTS_DOC_ID' THEN 'column FTS_DOC_ID'" +
+		" WHEN COLUMN_TYPE LIKE '%COMPRESSED*/' THEN 'compressed column'" +
+		" WHEN COLUMN_TYPE LIKE '%*/' THEN 'old temporal format' END) AS why" +
+		" FROM information_schema.COLUMNS" + where + " GROUP BY TABLE_SCHEMA, TABLE_NAME"
+	if flavor == topology.MySQL || mayHaveHashKeys(query) {
+		statement += " UNION ALL SELECT " + qualifiedName + ", 1, IF(COLUMN_NAME IS NULL,'functional index','UNIQUE key USING HASH')" +
+			" FROM information_schema.STATISTICS" + where + " AND (COLUMN_NAME IS NULL OR INDEX_TYPE='HASH')"
+	}
+	columns, err := query(statement)
 	reasons, keyless = map[string]string{}, map[string]bool{}
 	for i := range columns.Rows {
 		row := columns.Row(i)
@@ -108,6 +146,14 @@ func definitions(query Query, where string) (reasons map[string]string, keyless 
 		reasons[name], keyless[name] = cmp.Or(reasons[name], row.String("why")), keyless[name] || row.String("keyed") == "0"
 	}
 	return reasons, keyless, err
+}
+
+// mayHaveHashKeys spares MariaDB from opening every table for its INDEX_TYPE. A UNIQUE key USING HASH is an index on a hidden
+// column, which InnoDB's dictionary shows. Without the PROCESS privilege, that dictionary looks empty or cannot be read.
+// Releases after 11.4 may also report HASH for an ordinary index, which only the table itself shows.
+func mayHaveHashKeys(query Query) bool {
+	hidden, err := query("SELECT MAX(NAME LIKE 'DB_ROW_HASH_%') /*M!110500 OR TRUE */ AS found FROM information_schema.INNODB_SYS_FIELDS")
+	return err != nil || hidden.Row(0).String("found") != "0"
 }
 
 func cascading(query Query, flavor topology.Flavor) (names []string, err error) {
