@@ -40,7 +40,8 @@ func (p *Plan) Run(ctx context.Context, servers Servers, say func(string)) error
 
 // runStep returns the last sight from which the step has decided.
 func (p *Plan) runStep(ctx context.Context, servers Servers, st step, say func(string)) (Sight, error) {
-	for waited, said := time.Duration(0), ""; ; waited += pollInterval {
+	var waited time.Duration
+	for first, said := true, ""; ; first = false {
 		v := servers.Look(ctx, p.list, p.Server, slices.Concat(p.Silent, p.Unlisted)).without(p.Unlisted)
 		if ctx.Err() != nil { // the sight then says nothing about the servers
 			return nil, ctx.Err()
@@ -69,9 +70,13 @@ func (p *Plan) runStep(ctx context.Context, servers Servers, st step, say func(s
 		if st.once && !w.again || st.patience > 0 && waited >= st.patience {
 			return v, nil
 		}
+		if first && len(w.calls) > 0 {
+			continue // most statements have had their effect when they return
+		}
 		if err := servers.Sleep(ctx, pollInterval); err != nil {
 			return nil, fmt.Errorf("%s: %w", cmp.Or(w.waiting, "its statements have had no effect"), err)
 		}
+		waited += pollInterval
 	}
 }
 
