@@ -25,11 +25,9 @@ var dataSets = []dataSet{{"200tables", 200, 20}, {"2000tables", 2000, 20}, {"50M
 // BenchmarkRebuild compares lockstepctl rebuild with mariadb-dump | mariadb, or with a bare CLONE INSTANCE on MySQL.
 func BenchmarkRebuild(b *testing.B) {
 	eachDataSet(b, func(b *testing.B, data dataSet) {
-		c := served(b, 3)
+		c := data.servedWithDonor(b, 3)
 		donor, target := c.Servers[1], c.Servers[2]
-		fill(b, donor, data.tables, data.rows)
 		supervise(b, target)
-		c.awaitReady(b)
 		own := measure(b, func() { // the benchmark's own idle session needs --force
 			c.ctl(b, c.asAdmin("rebuild", target.Name(), "--from", donor.Name(), "--yes", "--force")...)
 		})
@@ -54,16 +52,26 @@ func BenchmarkSeed(b *testing.B) {
 // BenchmarkServerAdd compares server add, up to the vote of the new server, with the same tools.
 func BenchmarkServerAdd(b *testing.B) {
 	eachDataSet(b, func(b *testing.B, data dataSet) {
-		c := served(b, 2)
+		c := data.servedWithDonor(b, 2)
 		donor, added := c.Servers[1], unconnected(b, 1).Primary()
-		fill(b, donor, data.tables, data.rows)
-		c.awaitReady(b)
 		own := measure(b, func() {
 			c.ctl(b, c.asAdmin("server", "add", "added", "--address", added.Addr(), "--config", filepath.Join(c.dir, "lockstep.toml"))...)
 		})
 		data.requireCopied(b, donor, added)
 		own.compare(b, data.copyByHand(b, donor))
 	})
+}
+
+// servedWithDonor has the data on s2. It is filled first, because a monitor would restore super_read_only.
+func (data dataSet) servedWithDonor(b *testing.B, n int) *cluster {
+	c := replicating(b, n)
+	if donor := c.Servers[1]; donor.MySQL() {
+		donor.MustExec(b, "SET GLOBAL super_read_only = 0")
+	}
+	fill(b, c.Servers[1], data.tables, data.rows)
+	c.prepare(b)
+	c.serve(b, c.config)
+	return c
 }
 
 func eachDataSet(b *testing.B, run func(*testing.B, dataSet)) {
