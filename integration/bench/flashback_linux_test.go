@@ -83,7 +83,9 @@ func (c *cluster) loseToFailover(b *testing.B, statement string) cost {
 	return own
 }
 
-func (c *cluster) failedOver(b *testing.B) bool { return strings.Contains(c.ctl(b, "history"), " done ") }
+func (c *cluster) failedOver(b *testing.B) bool {
+	return strings.Contains(c.ctl(b, "history"), " done ")
+}
 
 // flashback repeats the command while the monitor has yet to see or to inspect the server.
 func (c *cluster) flashback(b *testing.B, s *testdb.Server) {

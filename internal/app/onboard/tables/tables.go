@@ -135,8 +135,10 @@ func definitions(query Query, flavor topology.Flavor, where string) (reasons map
 		" WHEN COLUMN_TYPE LIKE '%*/' THEN 'old temporal format' END) AS why" +
 		" FROM information_schema.COLUMNS" + where + " GROUP BY TABLE_SCHEMA, TABLE_NAME"
 	if flavor == topology.MySQL || mayHaveHashKeys(query) {
+		// MariaDB 11.8 also reports HASH for other keys that were declared so, which are ordinary indexes.
 		statement += " UNION ALL SELECT " + qualifiedName + ", 1, IF(COLUMN_NAME IS NULL,'functional index','UNIQUE key USING HASH')" +
-			" FROM information_schema.STATISTICS" + where + " AND (COLUMN_NAME IS NULL OR INDEX_TYPE='HASH')"
+			" FROM information_schema.STATISTICS" + where +
+			" AND (COLUMN_NAME IS NULL OR INDEX_TYPE='HASH' AND NON_UNIQUE=0 AND INDEX_NAME<>'PRIMARY')"
 	}
 	columns, err := query(statement)
 	reasons, keyless = map[string]string{}, map[string]bool{}
@@ -150,9 +152,8 @@ func definitions(query Query, flavor topology.Flavor, where string) (reasons map
 
 // mayHaveHashKeys spares MariaDB from opening every table for its INDEX_TYPE. A UNIQUE key USING HASH is an index on a hidden
 // column, which InnoDB's dictionary shows. Without the PROCESS privilege, that dictionary looks empty or cannot be read.
-// Releases after 11.4 may also report HASH for an ordinary index, which only the table itself shows.
 func mayHaveHashKeys(query Query) bool {
-	hidden, err := query("SELECT MAX(NAME LIKE 'DB_ROW_HASH_%') /*M!110500 OR TRUE */ AS found FROM information_schema.INNODB_SYS_FIELDS")
+	hidden, err := query("SELECT MAX(NAME LIKE 'DB_ROW_HASH_%') AS found FROM information_schema.INNODB_SYS_FIELDS")
 	return err != nil || hidden.Row(0).String("found") != "0"
 }
 

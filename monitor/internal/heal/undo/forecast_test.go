@@ -55,3 +55,16 @@ func TestObstaclesAreForecast(t *testing.T) {
 		}
 	})
 }
+
+// MariaDB 11.8 reports the type HASH for these keys, although InnoDB builds ordinary indexes for them.
+func TestOnlyAUniqueHashKeyIsForecast(t *testing.T) {
+	suite.Extended(t)
+	onBothFlavors(t, func(r *rig) {
+		r.exec(r.primary, "CREATE DATABASE d", "CREATE TABLE d.o (id INT, k INT, PRIMARY KEY (id) USING HASH, KEY (k) USING HASH)")
+		require.Empty(r, r.forecast().Irreversible)
+		if !r.mysql {
+			r.exec(r.primary, "CREATE TABLE d.u (id INT PRIMARY KEY, k INT, UNIQUE (k) USING HASH)")
+			require.Equal(r, []string{"d.u (UNIQUE key USING HASH)"}, r.forecast().Irreversible)
+		}
+	})
+}
