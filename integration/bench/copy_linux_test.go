@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -64,7 +65,7 @@ func BenchmarkServerAdd(b *testing.B) {
 
 // servedWithDonor has the data on s2. It is filled first, because a monitor would restore super_read_only.
 func (data dataSet) servedWithDonor(b *testing.B, n int) *cluster {
-	c := replicating(b, n)
+	c := replicating(b, n, cloneOptions()...)
 	if donor := c.Servers[1]; donor.MySQL() {
 		donor.MustExec(b, "SET GLOBAL super_read_only = 0")
 	}
@@ -72,6 +73,14 @@ func (data dataSet) servedWithDonor(b *testing.B, n int) *cluster {
 	c.prepare(b)
 	c.serve(b, c.config)
 	return c
+}
+
+// cloneOptions let MySQL report the result of a clone.
+func cloneOptions() []string {
+	if os.Getenv(testdb.VersionEnv) != testdb.MySQL {
+		return nil
+	}
+	return []string{"--performance-schema=ON"}
 }
 
 func eachDataSet(b *testing.B, run func(*testing.B, dataSet)) {
@@ -90,7 +99,7 @@ func (own cost) compare(b *testing.B, byHand cost) {
 // unconnected starts empty servers that have only the account admin. Their IDs differ from those of a served cluster.
 func unconnected(b *testing.B, n int) *cluster {
 	c := &cluster{tree: binaries.Current(b), dir: b.TempDir()}
-	options := c.options(b)
+	options := c.options(b, cloneOptions()...)
 	options.NoReplication, options.FirstID, options.Server.NoAccounts, options.Server.Accounts = true, 100, true, nil
 	c.Cluster = testdb.NewCluster(b, n, options)
 	for _, s := range c.Servers {
