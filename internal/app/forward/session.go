@@ -277,6 +277,7 @@ func (s *session) disclose(local, remote string) string {
 func (s *session) refuse(code uint16, reason error) {
 	s.f.log.Warn().Str("event", "connection_refused").Str("port", string(s.port)).Stringer("client", s.client.RemoteAddr()).
 		Msg(reason.Error())
+	// A polled socket has no deadlines. It cannot block here either, because one short packet fits its empty send buffer.
 	_ = s.client.SetWriteDeadline(time.Now().Add(time.Second))
 	_, _ = s.client.Write(errorPacket(code, fmt.Sprintf("Lockstep: cluster %s: %v", s.f.cluster, reason)))
 	_ = s.client.Close()
