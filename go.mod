@@ -12,6 +12,7 @@ require (
 	github.com/hashicorp/consul/api v1.35.0
 	github.com/jedib0t/go-pretty/v6 v6.10.0
 	github.com/jmoiron/sqlx v1.4.0
+	github.com/klauspost/compress v1.21.1
 	github.com/ory/dockertest/v3 v3.12.0
 	github.com/pingcap/tidb/pkg/parser v0.0.0-20261027034202-af11710fe455
 	github.com/prometheus/client_golang v1.25.0
@@ -76,7 +77,6 @@ require (
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/hashicorp/serf v0.10.4 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
-	github.com/klauspost/compress v1.20.3 // indirect
 	github.com/kylelemons/godebug v1.1.0 // indirect
 	github.com/mattn/go-colorable v0.1.16 // indirect
 	github.com/mattn/go-isatty v0.0.22 // indirect

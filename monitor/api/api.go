@@ -13,16 +13,15 @@
 package api
 
 import (
-	"compress/gzip"
 	"encoding/json"
 	"fmt"
 	"log"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/klauspost/compress/gzhttp"
 	"github.com/rs/zerolog"
 
 	"github.com/lockstep-ha/lockstep/internal/app/apisource"
@@ -121,7 +120,7 @@ var (
 
 func (a *api) routes() []route {
 	out := []route{
-		{reads, "/v1/clusters", RoleRead, a.clusters},
+		{reads, "/v1/clusters", RoleRead, gzhttp.GzipHandler(http.HandlerFunc(a.clusters))},
 		{reads, "/v1/clusters/{name}", RoleRead, a.cluster},
 		{checks, "/v1/clusters/{name}/primary", RoleRead, a.primary},
 		{reads, "/v1/clusters/{name}/events", RoleRead, a.events},
@@ -192,12 +191,12 @@ func (a *api) names() []string {
 	return out
 }
 
-func (a *api) clusters(w http.ResponseWriter, r *http.Request) {
+func (a *api) clusters(w http.ResponseWriter, _ *http.Request) {
 	views := []monitor.View{}
 	for _, m := range a.list() {
 		views = append(views, m.View().WithReport())
 	}
-	answerLarge(w, r, map[string]any{"clusters": views})
+	answer(w, http.StatusOK, map[string]any{"clusters": views})
 }
 
 func (a *api) cluster(w http.ResponseWriter, r *http.Request) {
@@ -258,35 +257,11 @@ func problem(w http.ResponseWriter, status int, text string) {
 }
 
 func answer(w http.ResponseWriter, status int, body any) {
-	beginAnswer(w, status)
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(status)
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
 	// The client is gone if this fails; there is nobody left to tell.
 	_ = enc.Encode(body)
-}
-
-// answerLarge is for a body that grows with the clusters. A client that asks for gzip is a program, and needs no indentation.
-func answerLarge(w http.ResponseWriter, r *http.Request, body any) {
-	w.Header().Add("Vary", "Accept-Encoding")
-	if !acceptsGzip(r) {
-		answer(w, http.StatusOK, body)
-		return
-	}
-	w.Header().Set("Content-Encoding", "gzip")
-	beginAnswer(w, http.StatusOK)
-	zipped, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
-	defer func() { _ = zipped.Close() }()
-	_ = json.NewEncoder(zipped).Encode(body) // as in answer
-}
-
-// acceptsGzip is false if gzip has a weight, which may be zero.
-func acceptsGzip(r *http.Request) bool {
-	codings := strings.Split(r.Header.Get("Accept-Encoding"), ",")
-	return slices.ContainsFunc(codings, func(coding string) bool { return strings.TrimSpace(coding) == "gzip" })
-}
-
-func beginAnswer(w http.ResponseWriter, status int) {
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(status)
 }
