@@ -111,7 +111,9 @@ func (d *Dump) createTables(ctx context.Context) error {
 const chunksPerCommit = 32
 
 func (d *Dump) loadTables(ctx context.Context) error {
-	if err := d.target.exec(ctx, "SET autocommit=0, completion_type=NO_CHAIN"); err != nil {
+	// Under SERIALIZABLE, the checksum would lock more rows than the buffer pool has room for.
+	err := d.target.exec(ctx, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", "SET autocommit=0, completion_type=NO_CHAIN")
+	if err != nil {
 		return err
 	}
 	var size, chunks int64

@@ -212,3 +212,19 @@ func TestLatestPosition(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "0-1-10,1-3-4,2-1-1", fmt.Sprint(p))
 }
+
+// The locks on all rows of a large table would not fit into the buffer pool.
+func TestLoadLocksNoRowsOnASerializableTarget(t *testing.T) {
+	t.Parallel()
+	p := newPair(t, "", "--transaction-isolation=SERIALIZABLE")
+	answer(t, p.Donor, "CREATE TABLE app.t (id INT PRIMARY KEY) SELECT seq AS id FROM app.seq_1_to_1000")
+	var locked string
+	p.Progress = func(phase string, percent float64, _ string) {
+		if phase == "load" && percent > 0 {
+			locked = p.target.MustQuery(t, "SELECT SUM(trx_rows_locked) FROM information_schema.INNODB_TRX")
+		}
+	}
+	_, err := Seed(t.Context(), p.Job)
+	require.NoError(t, err)
+	require.Equal(t, "0", locked)
+}
