@@ -72,56 +72,76 @@ type undoer struct {
 	buffer  []byte
 }
 
+// expectation is what a change says about the rows with one of its keys.
+type expectation struct {
+	key key
+	// own is the change's row before the reversal, if any.
+	own image
+	// restored is true if the change has a row after the reversal. undoneKey then finds it.
+	restored  bool
+	undoneKey key
+}
+
+func (u *undoer) expectations(b batch) []expectation {
+	all := make([]expectation, 0, len(b))
+	for _, c := range b {
+		for k := range c.keys {
+			e := expectation{key: k, restored: k == c.beforeKey, undoneKey: k}
+			if k == c.afterKey {
+				e.own = c.after
+			}
+			if e.restored && !u.finder.listed {
+				e.undoneKey = withGenerated(k, u.definition, u.saved.layout, c.before)
+			}
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+func each[From, To any](list []From, convert func(From) To) []To {
+	converted := make([]To, len(list))
+	for i, element := range list {
+		converted[i] = convert(element)
+	}
+	return converted
+}
+
 // undo reverses a batch. The server finds rows by a unique key alone, so it would not notice other differences.
 // Without such a key the server takes any one of the rows that equal the image, and the counts show that it did.
 func (u *undoer) undo(b batch) error {
-	keys, undoneKeys := make([]key, 0, len(b)), make([]key, 0, len(b))
-	// For each key, the change's own row before the reversal, if any, and the number of its rows afterwards.
-	now, then := make([]image, 0, len(b)), make([]int, 0, len(b))
-	reversed := make([]change, len(b))
-	for i, c := range b {
-		for k := range c.keys {
-			var own image
-			if k == c.afterKey {
-				own = c.after
-			}
-			keys, now, then = append(keys, k), append(now, own), append(then, count(k == c.beforeKey))
-			if k == c.beforeKey && !u.finder.listed {
-				k = withGenerated(k, u.definition, u.saved.layout, c.before)
-			}
-			undoneKeys = append(undoneKeys, k)
-		}
-		reversed[i] = change{before: c.after, after: c.before}
-	}
-	found, err := u.check(keys, now)
+	expected := u.expectations(b)
+	found, err := u.check(expected)
 	if err != nil {
 		return err
 	}
-	if err := u.replay(reversed); err != nil {
+	if err := u.replay(each(b, func(c keyedChange) change { return change{before: c.after, after: c.before} })); err != nil {
 		return err
 	}
-	undone, err := u.session.count(u.definition, u.finder, undoneKeys)
+	undone, err := u.session.count(u.definition, u.finder, each(expected, func(e expectation) key { return e.undoneKey }))
 	if err != nil {
 		return err
 	}
-	for i, d := range undone {
-		if d.rows != found[i].rows-count(now[i] != nil)+then[i] {
+	for i, e := range expected {
+		if undone[i] != found[i].rows-count(e.own != nil)+count(e.restored) {
 			return u.mismatch("cannot be restored exactly")
 		}
 	}
 	return nil
 }
 
-// check locks the rows with some keys, and makes sure that they equal the images, of which nil stands for no row.
+// check locks the rows, and makes sure that they are as expected before the reversal.
 // Unless a row reads as predicted, check overwrites it with its image, which must leave it as it was.
-func (u *undoer) check(keys []key, images []image) ([]digest, error) {
+func (u *undoer) check(expected []expectation) ([]digest, error) {
+	keys := each(expected, func(e expectation) key { return e.key })
 	found, err := u.session.read(u.definition, u.finder, keys, locked)
 	if err != nil {
 		return nil, err
 	}
 	unique := u.definition.unique()
 	var overwrite []change
-	for i, m := range images {
+	for i, e := range expected {
+		m := e.own
 		if others := found[i].rows - count(m != nil); others < 0 || others > 0 && unique {
 			return nil, u.mismatch("was inserted or deleted outside the saved transactions")
 		}

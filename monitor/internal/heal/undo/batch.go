@@ -1,9 +1,41 @@
 package undo
 
-import "io"
+import (
+	"io"
+	"iter"
+)
 
-// batchBytes limits a batch, unless it has a single change.
-const batchBytes = 256 << 10
+// Limits of a batch. The server tests every row against each condition, but searches a list.
+const (
+	conditionRows = 100
+	listRows      = 500
+	batchBytes    = 256 << 10
+)
+
+// hasRoom reports whether a batch of some rows takes one more, which brings it to a size. An empty batch always does.
+func (f *finder) hasRoom(rows, size int) bool {
+	limit := conditionRows
+	if f.listed {
+		limit = listRows
+	}
+	return rows == 0 || rows < limit && size <= batchBytes
+}
+
+// chunks splits keys into as many as one query can have.
+func (f *finder) chunks(keys []key) iter.Seq[[]key] {
+	return func(yield func([]key) bool) {
+		for rest := keys; len(rest) > 0; {
+			n, size := 0, 0
+			for n < len(rest) && f.hasRoom(n, size+len(rest[n])) {
+				n, size = n+1, size+len(rest[n])
+			}
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
 
 // batch is consecutive changes that share no key, so that all their rows can be checked at once.
 type batch []keyedChange
@@ -52,8 +84,7 @@ func (t tableReversal) eachBatch(file io.ReaderAt, visit func(batch) error) erro
 	touched, size := map[key]bool{}, 0
 	err := t.eachKeyed(file, func(c keyedChange) error {
 		own := len(c.before) + len(c.after) + len(c.beforeKey) + len(c.afterKey)
-		full := len(b) == t.finder.batchRows() || len(b) > 0 && size+own > batchBytes
-		if full || touched[c.beforeKey] || touched[c.afterKey] {
+		if !t.finder.hasRoom(len(b), size+own) || touched[c.beforeKey] || touched[c.afterKey] {
 			if err := visit(b); err != nil {
 				return err
 			}

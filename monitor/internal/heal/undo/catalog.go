@@ -15,6 +15,11 @@ func (s *session) catalog(saved []*savedTable) (catalog, error) {
 	c := catalog{tables: map[tableName]*table{}}
 	s.queueRows("SELECT @@max_allowed_packet", func(r []string) { c.maxPacket, _ = strconv.Atoi(r[0]) })
 	s.queueUnsafeSetting(&c.unsafeSetting)
+	if !s.mariaDB { // MySQL 8.3 and later do not have the variable, and always use a unique key
+		s.queueRows("SHOW GLOBAL VARIABLES LIKE 'slave_rows_search_algorithms'", func(r []string) {
+			c.scansOnly = !strings.Contains(r[1], "INDEX_SCAN")
+		})
+	}
 	var foreignKeys []cascade
 	s.queueCascades(&foreignKeys)
 	names := map[tableName]*spellings{}

@@ -127,7 +127,7 @@ func (p pair) unconfirmed(t *table, f *finder, keys []key) (rest []key, err erro
 	if _, err := p.catchUp(); err != nil {
 		return nil, err
 	}
-	for chunk := range slices.Chunk(keys, f.batchRows()) {
+	for chunk := range f.chunks(keys) {
 		own, err := p.server.read(t, f, chunk, unlocked)
 		if err != nil {
 			return nil, err
@@ -148,7 +148,7 @@ func (p pair) unconfirmed(t *table, f *finder, keys []key) (rest []key, err erro
 
 func (s *session) readAll(t *table, f *finder, keys []key) ([]digest, error) {
 	all := make([]digest, 0, len(keys))
-	for chunk := range slices.Chunk(keys, f.batchRows()) {
+	for chunk := range f.chunks(keys) {
 		digests, err := s.read(t, f, chunk, unlocked)
 		if err != nil {
 			return nil, err

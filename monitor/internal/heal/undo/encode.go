@@ -48,11 +48,9 @@ func binlogStatement(events []byte) string {
 // Foreign keys are not checked, so that tables can be reversed one after another.
 func (f format) appendChanges(events []byte, t tableReversal, changes []change) []byte {
 	events = f.appendEvent(events, replication.TABLE_MAP_EVENT, t.saved.tableMap)
-	// Without a unique key, MySQL would change the rows of one event in the order of a scan.
-	shareEvents := t.definition.unique()
 	for len(changes) > 0 {
 		n := 1
-		for shareEvents && n < len(changes) && sameKind(changes[0], changes[n]) {
+		for t.shareEvents && n < len(changes) && sameKind(changes[0], changes[n]) {
 			n++
 		}
 		events, changes = f.appendRows(events, t.saved, changes[:n], n == len(changes)), changes[n:]

@@ -141,10 +141,8 @@ func equals(c column, f field, cell []byte) string {
 // literal writes a value that is not NULL. It returns "" if it cannot.
 func literal(c column, f field, cell []byte) string {
 	switch f.kind {
-	case mysql.MYSQL_TYPE_FLOAT:
-		return float(float64(math.Float32frombits(binary.LittleEndian.Uint32(cell))))
-	case mysql.MYSQL_TYPE_DOUBLE:
-		return float(math.Float64frombits(binary.LittleEndian.Uint64(cell)))
+	case mysql.MYSQL_TYPE_FLOAT, mysql.MYSQL_TYPE_DOUBLE:
+		return float(floatValue(f, cell))
 	case mysql.MYSQL_TYPE_TINY, mysql.MYSQL_TYPE_SHORT, mysql.MYSQL_TYPE_INT24, mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONGLONG:
 		return integer(cell, c.unsigned)
 	case mysql.MYSQL_TYPE_ENUM, mysql.MYSQL_TYPE_SET:
@@ -152,11 +150,9 @@ func literal(c column, f field, cell []byte) string {
 	case mysql.MYSQL_TYPE_BIT:
 		return strconv.FormatUint(mysql.BFixedLengthInt(cell), 10)
 	case mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_YEAR:
-		return decodeValue(f, cell)
-	case mysql.MYSQL_TYPE_DATE, mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2:
-		return sqlquote.Backslashed(decodeValue(f, cell))
-	case mysql.MYSQL_TYPE_TIMESTAMP2:
-		return sqlquote.Backslashed(timestamp(cell))
+		return printed(f, cell)
+	case mysql.MYSQL_TYPE_DATE, mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2, mysql.MYSQL_TYPE_TIMESTAMP2:
+		return sqlquote.Backslashed(printed(f, cell))
 	case mysql.MYSQL_TYPE_STRING, mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_BLOB:
 		return stringLiteral(c.charset, stringValue(c, f, cell))
 	}
@@ -192,12 +188,40 @@ func signed(cell []byte) int64 {
 	return int64(mysql.FixedLengthInt(cell)<<unused) >> unused
 }
 
+func floatValue(f field, cell []byte) float64 {
+	if f.kind == mysql.MYSQL_TYPE_FLOAT {
+		return float64(math.Float32frombits(binary.LittleEndian.Uint32(cell)))
+	}
+	return math.Float64frombits(binary.LittleEndian.Uint64(cell))
+}
+
 // float is compared with an expression. For a plain column, the server would round it or find it out of range.
 func float(x float64) string {
 	if x == 0 {
 		x = 0 // SQL does not tell -0 from 0, so both must have one key
 	}
 	return strconv.FormatFloat(x, 'e', -1, 64)
+}
+
+// printed returns a decimal or temporal value as text, or "" if it cannot.
+func printed(f field, cell []byte) string {
+	switch f.kind {
+	case mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2:
+		return withFraction(decodeValue(f, cell), f.meta)
+	case mysql.MYSQL_TYPE_TIMESTAMP2:
+		return withFraction(timestamp(cell), f.meta)
+	}
+	return decodeValue(f, cell)
+}
+
+// withFraction adds or removes zeros, so that a time has as many digits after the point as the server prints.
+func withFraction(time string, digits int) string {
+	whole, fraction, _ := strings.Cut(time, ".")
+	fraction = strings.TrimRight(fraction, "0")
+	if fraction += strings.Repeat("0", max(digits-len(fraction), 0)); fraction == "" || whole == "" {
+		return whole
+	}
+	return whole + "." + fraction
 }
 
 // decodeValue has the parser decode a row of one column. It returns "" if that fails.

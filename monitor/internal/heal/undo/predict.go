@@ -1,10 +1,7 @@
 package undo
 
 import (
-	"encoding/binary"
 	"math"
-	"slices"
-	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -30,41 +27,26 @@ func predict(b []byte, t *table, layout *replication.TableMapEvent, m image) (_ 
 	return b, true
 }
 
-// predictValue follows selectList.
+// predictValue follows selectList. It goes by DATA_TYPE, because types such as UUID are logged as strings and printed otherwise.
 func predictValue(b []byte, c column, f field, cell []byte) (_ []byte, ok bool) {
-	switch f.kind {
-	case mysql.MYSQL_TYPE_TINY, mysql.MYSQL_TYPE_SHORT, mysql.MYSQL_TYPE_INT24, mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONGLONG:
+	switch c.dataType {
+	case "tinyint", "smallint", "mediumint", "int", "bigint":
 		if !c.unsigned {
 			return appendNumber(b, uint64(signed(cell))), true
 		}
 		fallthrough
-	case mysql.MYSQL_TYPE_ENUM, mysql.MYSQL_TYPE_SET, mysql.MYSQL_TYPE_DOUBLE:
+	case "enum", "set":
 		return appendNumber(b, mysql.FixedLengthInt(cell)), true
-	case mysql.MYSQL_TYPE_FLOAT:
-		return appendNumber(b, math.Float64bits(float64(math.Float32frombits(binary.LittleEndian.Uint32(cell))))), true
-	case mysql.MYSQL_TYPE_BIT:
+	case "float", "double":
+		return appendNumber(b, math.Float64bits(floatValue(f, cell))), true
+	case "bit":
 		return appendText(b, cell), true
-	case mysql.MYSQL_TYPE_STRING, mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_BLOB:
-		return appendText(b, stringValue(c, f, cell)), !slices.Contains([]string{"inet4", "inet6", "uuid", "vector"}, c.dataType)
+	case "char", "varchar", "tinytext", "text", "mediumtext", "longtext",
+		"binary", "varbinary", "tinyblob", "blob", "mediumblob", "longblob":
+		return appendText(b, stringValue(c, f, cell)), true
+	case "decimal", "date", "time", "datetime", "timestamp":
+		text := printed(f, cell)
+		return appendText(b, []byte(text)), text != ""
 	}
-	text := ""
-	switch f.kind {
-	case mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_DATE:
-		text = decodeValue(f, cell)
-	case mysql.MYSQL_TYPE_TIME2, mysql.MYSQL_TYPE_DATETIME2:
-		text = withFraction(decodeValue(f, cell), f.meta)
-	case mysql.MYSQL_TYPE_TIMESTAMP2:
-		text = withFraction(timestamp(cell), f.meta)
-	}
-	return appendText(b, []byte(text)), text != ""
-}
-
-// withFraction adds or removes zeros, so that a time has as many digits after the point as the server prints.
-func withFraction(time string, digits int) string {
-	whole, fraction, _ := strings.Cut(time, ".")
-	fraction = strings.TrimRight(fraction, "0")
-	if fraction += strings.Repeat("0", max(digits-len(fraction), 0)); fraction == "" || whole == "" {
-		return whole
-	}
-	return whole + "." + fraction
+	return b, false
 }

@@ -77,45 +77,36 @@ const (
 
 // read returns the digest of the rows with each key.
 func (s *session) read(t *table, f *finder, keys []key, locking string) ([]digest, error) {
-	return s.readColumns(t, t.selectList(), f, keys, locking)
-}
-
-// count is a locking read whose digests have only the number of rows.
-func (s *session) count(t *table, f *finder, keys []key) ([]digest, error) {
-	return s.readColumns(t, "NULL", f, keys, locked)
-}
-
-func (s *session) readColumns(t *table, columns string, f *finder, keys []key, locking string) ([]digest, error) {
-	q := f.search(keys)
-	query := fmt.Sprintf("SELECT %s,%s FROM %s WHERE %s%s", strings.Join(q.labels, ","), columns, t.name, q.where, locking)
 	digests := make([]digest, len(keys))
 	var encoded []byte
-	err := s.conn.Stream(query, func(row []mysql.FieldValue) error {
+	err := s.eachRow(t, f.search(keys), t.selectList(), locking, func(position int, row []mysql.FieldValue) {
+		encoded = appendRow(encoded[:0], row)
+		digests[position].add(encoded)
+	})
+	return digests, err
+}
+
+// count locks the rows with each key, and returns their number.
+func (s *session) count(t *table, f *finder, keys []key) ([]int, error) {
+	counts := make([]int, len(keys))
+	err := s.eachRow(t, f.search(keys), "NULL", locked, func(position int, _ []mysql.FieldValue) { counts[position]++ })
+	return counts, err
+}
+
+// eachRow visits some columns of the rows that a search finds, with the position of their key.
+func (s *session) eachRow(t *table, q search, columns, locking string, visit func(position int, row []mysql.FieldValue)) error {
+	query := fmt.Sprintf("SELECT %s,%s FROM %s WHERE %s%s", strings.Join(q.labels, ","), columns, t.name, q.where, locking)
+	return s.conn.Stream(query, func(row []mysql.FieldValue) error {
 		switch i := q.identify(row[:len(q.labels)]); i {
 		case unexpectedRow:
 			return fmt.Errorf("the key of %s does not identify a row", t.name)
 		case noKey:
 		default:
-			encoded = appendRow(encoded[:0], row[len(q.labels):])
-			digests[i].add(encoded)
+			visit(i, row[len(q.labels):])
 		}
 		return nil
 	})
-	return digests, err
 }
-
-// batchRows is the number of rows to read at once. The server tests every row against each condition, but searches a list.
-func (f *finder) batchRows() int {
-	if f.listed {
-		return listRows
-	}
-	return conditionRows
-}
-
-const (
-	conditionRows = 100
-	listRows      = 500
-)
 
 func (f *finder) search(keys []key) search {
 	if f.listed {
@@ -187,9 +178,5 @@ func labelLiteral(c column, v *mysql.FieldValue) string {
 }
 
 func join(keys []key, separator string) string {
-	texts := make([]string, len(keys))
-	for i, k := range keys {
-		texts[i] = string(k)
-	}
-	return strings.Join(texts, separator)
+	return strings.Join(each(keys, func(k key) string { return string(k) }), separator)
 }

@@ -65,3 +65,18 @@ func compositeKey(r *rig) {
 		}
 	}
 }
+
+// A full batch of these keys would exceed the packet.
+func longKeys(r *rig) {
+	r.create("CREATE TABLE o (k VARBINARY(1500) PRIMARY KEY, v INT)",
+		fmt.Sprintf("INSERT INTO o WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i+1 FROM n WHERE i<%d)"+
+			" SELECT LPAD(i,1500,'0'), 0 FROM n", listRows))
+	r.exec(r.former, "UPDATE o SET v=1", "SET GLOBAL max_allowed_packet=1048576")
+	defer r.former.MustExec(r, "SET GLOBAL max_allowed_packet=DEFAULT")
+	reversal := r.prepare()
+	require.NoError(suite.Safety(r), reversal.Apply(r.ctx(), r.login(r.former)))
+	r.rejoin()
+	require.NoError(r, r.compare(reversal))
+	r.tamper("UPDATE o SET v=1 ORDER BY k LIMIT 1")
+	require.ErrorAs(suite.Safety(r), r.compare(reversal), new(*Mismatch))
+}

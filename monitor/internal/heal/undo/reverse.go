@@ -14,6 +14,8 @@ type catalog struct {
 	maxPacket int
 	// unsafeSetting makes the server replay row events inexactly; "" if there is none.
 	unsafeSetting string
+	// scansOnly is true if the server does not look up the rows of an event one by one, even in a unique key.
+	scansOnly bool
 }
 
 // tableReversal undoes the changes of one table, newest first.
@@ -21,12 +23,15 @@ type tableReversal struct {
 	saved      *savedTable
 	definition *table
 	finder     *finder
+	// shareEvents is false if MySQL might change the rows of one event in the order of a scan.
+	shareEvents bool
 }
 
-func newTableReversal(s *savedTable, t *table) tableReversal {
+func newTableReversal(s *savedTable, server catalog) tableReversal {
+	t := server.tables[s.name]
 	f := newFinder(t, func(column int) field { return fieldOf(s.layout, column) })
 	f.listed = f.listed && !slices.ContainsFunc(t.columns, column.recomputed) // withGenerated needs conditions
-	return tableReversal{s, t, f}
+	return tableReversal{saved: s, definition: t, finder: f, shareEvents: t.unique() && !server.scansOnly}
 }
 
 // reverse returns the reversal of a log, or a *Refusal. It depends only on its arguments.
@@ -43,7 +48,7 @@ func reverse(saved *savedLog, file io.ReaderAt, server catalog) (*Reversal, erro
 		if err := checkColumns(t, s); err != nil {
 			return nil, err
 		}
-		reversal := newTableReversal(s, t)
+		reversal := newTableReversal(s, server)
 		if err := reversal.checkChanges(file); err != nil {
 			return nil, err
 		}

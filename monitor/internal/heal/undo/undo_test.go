@@ -39,7 +39,7 @@ func TestCases(t *testing.T) {
 			"many rows": manyRows, "generated from the time zone": generatedFromTimeZone, "auto_increment": autoIncrement,
 			"replication filters": replicationFilters, "end of the log": endOfTheLog, "locked table": lockedTable,
 			"without a key": withoutKey, "large without a key": largeTableWithoutKey, "record": recordHasOnlyKeys,
-			"predicted rows": predictedRows, "composite key": compositeKey, "file changed": changedFile,
+			"predicted rows": predictedRows, "composite key": compositeKey, "file changed": changedFile, "long keys": longKeys,
 		} {
 			r.run(name, test)
 		}
