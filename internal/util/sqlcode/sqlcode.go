@@ -45,6 +45,7 @@ const (
 	NoSuchTable                   = 1146
 	AbortingConnection            = 1152 // the first of the errors of the network
 	NetWriteInterrupted           = 1161 // and the last
+	KeyDoesNotExist               = 1176 // in an index hint
 	CrashedOnUsage                = 1194
 	CrashedOnRepair               = 1195
 	TooManyUserConnections        = 1203

@@ -77,11 +77,19 @@ func (s *session) queueDefinition(name tableName) *table {
 			virtual:  strings.Contains(r[6], "VIRTUAL GENERATED"), stored: strings.Contains(r[6], "STORED GENERATED"),
 		})
 	})
-	s.queue("SELECT 1 FROM information_schema.STATISTICS"+where+" AND COLUMN_NAME IS NULL", func(rows [][]string, err error) error {
+	indexParts := "SELECT INDEX_NAME, COLUMN_NAME, NON_UNIQUE FROM information_schema.STATISTICS" + where + " ORDER BY SEQ_IN_INDEX"
+	s.queue(indexParts, func(rows [][]string, err error) error {
 		if err != nil || len(t.columns) == 0 {
 			return err
 		}
-		t.functionalIndex = len(rows) > 0
+		unique := map[string][]string{}
+		for _, r := range rows {
+			t.functionalIndex = t.functionalIndex || r[1] == ""
+			if r[2] == "0" {
+				unique[r[0]] = append(unique[r[0]], r[1])
+			}
+		}
+		t.index = t.keyIndex(unique)
 		if !t.unique() {
 			s.queueEstimate(t, where)
 		}

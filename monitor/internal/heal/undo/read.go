@@ -9,7 +9,9 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/lockstep-ha/lockstep/internal/util/sqlcode"
 	"github.com/lockstep-ha/lockstep/internal/util/sqlquote"
+	"github.com/lockstep-ha/lockstep/internal/wire"
 )
 
 // digest identifies the rows that a key selects, in any order. It is zero if there are none.
@@ -89,14 +91,17 @@ func (s *session) read(t *table, f *finder, keys []key, locking string) ([]diges
 // count locks the rows with each key, and returns their number.
 func (s *session) count(t *table, f *finder, keys []key) ([]int, error) {
 	counts := make([]int, len(keys))
-	err := s.eachRow(t, f.search(keys), "NULL", locked, func(position int, _ []mysql.FieldValue) { counts[position]++ })
+	err := s.eachRow(t, f.search(keys), "NULL"+t.steer().column, locked, func(position int, _ []mysql.FieldValue) { counts[position]++ })
 	return counts, err
 }
 
 // eachRow visits some columns of the rows that a search finds, with the position of their key.
 func (s *session) eachRow(t *table, q search, columns, locking string, visit func(position int, row []mysql.FieldValue)) error {
-	query := fmt.Sprintf("SELECT %s,%s FROM %s WHERE %s%s", strings.Join(q.labels, ","), columns, t.name, q.where, locking)
-	return s.conn.Stream(query, func(row []mysql.FieldValue) error {
+	query := func(by steering) string {
+		return fmt.Sprintf("SELECT %s,%s FROM %s%s WHERE %s%s%s",
+			strings.Join(q.labels, ","), columns, t.name, by.hint, q.where, by.order, locking)
+	}
+	deliver := func(row []mysql.FieldValue) error {
 		switch i := q.identify(row[:len(q.labels)]); i {
 		case unexpectedRow:
 			return fmt.Errorf("the key of %s does not identify a row", t.name)
@@ -105,7 +110,12 @@ func (s *session) eachRow(t *table, q search, columns, locking string, visit fun
 			visit(i, row[len(q.labels):])
 		}
 		return nil
-	})
+	}
+	err := s.conn.Stream(query(t.steer()), deliver)
+	if wire.HasCode(err, sqlcode.KeyDoesNotExist) { // the definition may be the primary's
+		return s.conn.Stream(query(steering{}), deliver)
+	}
+	return err
 }
 
 func (f *finder) search(keys []key) search {

@@ -24,6 +24,8 @@ type table struct {
 	kind, engine string
 	columns      []column
 	cascades     []cascade
+	// index is that of the unique key, if it is known.
+	index *index
 	// functionalIndex is true if an index has an expression for a key part.
 	functionalIndex bool
 	// scanned estimates how many rows the server reads to find one. It is zero for a table with a unique key.

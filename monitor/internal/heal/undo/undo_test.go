@@ -40,6 +40,7 @@ func TestCases(t *testing.T) {
 			"replication filters": replicationFilters, "end of the log": endOfTheLog, "locked table": lockedTable,
 			"without a key": withoutKey, "large without a key": largeTableWithoutKey, "record": recordHasOnlyKeys,
 			"predicted rows": predictedRows, "composite key": compositeKey, "file changed": changedFile, "long keys": longKeys,
+			"stale statistics": staleStatistics, "renamed index": renamedIndex,
 		} {
 			r.run(name, test)
 		}
