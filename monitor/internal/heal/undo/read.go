@@ -81,7 +81,7 @@ const (
 func (s *session) read(t *table, f *finder, keys []key, locking string) ([]digest, error) {
 	digests := make([]digest, len(keys))
 	var encoded []byte
-	err := s.eachRow(t, f.search(keys), t.selectList(), locking, func(position int, row []mysql.FieldValue) {
+	err := s.eachRow(t, f.search(keys, locking), t.selectList(), locking, func(position int, row []mysql.FieldValue) {
 		encoded = appendRow(encoded[:0], row)
 		digests[position].add(encoded)
 	})
@@ -91,7 +91,7 @@ func (s *session) read(t *table, f *finder, keys []key, locking string) ([]diges
 // count locks the rows with each key, and returns their number.
 func (s *session) count(t *table, f *finder, keys []key) ([]int, error) {
 	counts := make([]int, len(keys))
-	err := s.eachRow(t, f.search(keys), "NULL"+t.steer().column, locked, func(position int, _ []mysql.FieldValue) { counts[position]++ })
+	err := s.eachRow(t, f.search(keys, locked), "NULL"+t.steer().column, locked, func(position int, _ []mysql.FieldValue) { counts[position]++ })
 	return counts, err
 }
 
@@ -118,9 +118,9 @@ func (s *session) eachRow(t *table, q search, columns, locking string, visit fun
 	return err
 }
 
-func (f *finder) search(keys []key) search {
+func (f *finder) search(keys []key, locking string) search {
 	if f.listed {
-		return f.searchList(keys)
+		return f.searchList(keys, locking)
 	}
 	return searchConditions(keys)
 }
@@ -141,7 +141,7 @@ func searchConditions(keys []key) search {
 }
 
 // searchList has the server compare in the columns' collations, which can use the index, and then compares the bytes itself.
-func (f *finder) searchList(keys []key) search {
+func (f *finder) searchList(keys []key, locking string) search {
 	var names, labels []string
 	other := unexpectedRow
 	for _, c := range f.columns {
@@ -171,7 +171,11 @@ func (f *finder) searchList(keys []key) search {
 		}
 		return other
 	}
-	return search{labels: labels, where: string(tuple(names)) + " IN (" + join(keys, ",") + ")", identify: identify}
+	condition := inList
+	if len(f.columns) == 1 && f.columns[0].integer() && locking == unlocked { // a range would also lock the row after it
+		condition = inRuns
+	}
+	return search{labels: labels, where: condition(string(tuple(names)), keys), identify: identify}
 }
 
 // labelLiteral writes a value as a key has it. It returns "" if the value does not fit the column.

@@ -201,6 +201,7 @@ func manyRows(r *rig) {
 	require.NoError(suite.Safety(r), r.compare(reversal))
 	r.Logf("save and prepare %s, apply %s, rejoin and compare %s", prepared.Sub(start), applied.Sub(prepared), time.Since(applied))
 	require.Equal(suite.Safety(r), "0", r.former.MustQuery(r, "SELECT SUM(v) FROM d.o"))
+	r.requireListsFindWhatConditionsFind(reversal)
 }
 
 // Row 1 is updated, 2 deleted, 3 inserted, and 4 left alone.
