@@ -178,6 +178,20 @@ func (v view) othersBroken(name string) string {
 	return ""
 }
 
+// checkTime bounds the wait for the monitor's background checks. One may fail for good, and an earlier release does not report them.
+func (v view) checkTime() time.Duration { return checkIntervals * v.interval() }
+
+// unchecked names a server in service, other than the one that leaves, about which the view may have outdated findings.
+// The checks became due some time ago.
+func (v view) unchecked(leaving string, ago time.Duration) string {
+	for _, s := range v.Servers {
+		if ago < v.checkTime() && answers(s) && !s.Checked && s.Name != leaving && !has(s, topology.LabelMaintenance) {
+			return "the monitor has not finished its checks of " + s.Name
+		}
+	}
+	return ""
+}
+
 // keptStopped names an SQL thread that somebody has stopped. A restart or the rejoin command would start it.
 func (v view) keptStopped(s monitor.ServerView) string {
 	link, linked := v.link(s)

@@ -85,6 +85,8 @@ type Run struct {
 	// askedAt is when the last view was requested, and relievedIn is the last tick in which relieve has acted.
 	askedAt    time.Time
 	relievedIn uint64
+	// changedAt is when a restarted server last caught up, or the run's switchover ended.
+	changedAt time.Time
 }
 
 // New plans a run, or the rest of one that has stopped. It changes no server.
@@ -308,7 +310,9 @@ func (r *Run) switchOver(ctx context.Context, v view) error {
 	if err := r.journal.save(r.progress); err != nil {
 		return err
 	}
-	return r.operate(ctx, monitor.Command{Action: monitor.ActSwitchover})
+	err := r.operate(ctx, monitor.Command{Action: monitor.ActSwitchover})
+	r.changedAt = time.Now()
+	return err
 }
 
 func (r *Run) visit(ctx context.Context, name string) error {

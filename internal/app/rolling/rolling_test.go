@@ -110,7 +110,7 @@ func (f *fake) probe(now time.Time) monitor.View {
 			s.Evidence = topology.Answered.String()
 			v.Monitor.Majority.Running += n.votes
 			if !f.released {
-				s.UptimeMS = new(now.Sub(n.started).Milliseconds())
+				s.UptimeMS, s.Checked = new(now.Sub(n.started).Milliseconds()), true
 			}
 		}
 		if n.source != "" {

@@ -16,6 +16,8 @@ const (
 	drainTime = 30 * time.Second
 	// noticeIntervals is how long a Go router may take to notice a drain. No view counts its connections.
 	noticeIntervals = 2
+	// checkIntervals is the time that the monitor's background checks get after a restart or a switchover.
+	checkIntervals = 10
 )
 
 // takeOut drains a server and puts it into maintenance. When it returns, the cluster can do without the server.
@@ -42,7 +44,7 @@ func (r *Run) takeOut(ctx context.Context, name string) (monitor.ServerView, err
 		p.Current, p.WasDrained = name, has(v.server(name), topology.LabelDrained)
 	}
 	for {
-		if err := r.withdraw(ctx, name, noticeIntervals*v.interval()); err != nil {
+		if err := r.withdraw(ctx, name, v); err != nil {
 			return monitor.ServerView{}, err
 		}
 		// Draining takes time, in which another server may have failed, and an outage may have ended the maintenance.
@@ -63,8 +65,9 @@ func (r *Run) takeOut(ctx context.Context, name string) (monitor.ServerView, err
 	}
 }
 
-// withdraw drains the current server, for at least the time of notice, and then puts it into maintenance.
-func (r *Run) withdraw(ctx context.Context, name string, notice time.Duration) error {
+// withdraw drains the current server, and then puts it into maintenance. Meanwhile the monitor learns which replicas
+// acknowledge the commits of a new primary.
+func (r *Run) withdraw(ctx context.Context, name string, v view) error {
 	if err := r.journal.save(r.progress); err != nil {
 		return err
 	}
@@ -75,11 +78,11 @@ func (r *Run) withdraw(ctx context.Context, name string, notice time.Duration) e
 		}
 	}
 	deadline := time.Now().Add(drainTime)
-	if _, err := r.awaitAfter(ctx, notice, drainTime+r.brief(), func(v view) string {
+	if _, err := r.awaitAfter(ctx, noticeIntervals*v.interval(), max(drainTime, v.checkTime())+r.brief(), func(v view) string {
 		if s := v.server(name); !s.Drained() && time.Now().Before(deadline) {
 			return fmt.Sprintf("%s is not drained yet (%d connections)", name, s.Connections)
 		}
-		return ""
+		return v.unchecked(name, time.Since(r.changedAt))
 	}); err != nil {
 		return err
 	}
@@ -139,15 +142,18 @@ func (r *Run) bringBack(ctx context.Context) error {
 	return r.journal.save(p)
 }
 
-// awaitCaughtUp looks again an interval after the server has caught up. Replication that has just started may yet fail, and the
-// monitor's background checks of a restarted server answer between its probes.
+// awaitCaughtUp looks again an interval after the server has caught up, because replication that has just started may yet fail.
+// It also waits for the monitor's background checks, on which readiness and the choice of a successor rest.
 func (r *Run) awaitCaughtUp(ctx context.Context, name string) (view, error) {
 	behind := func(v view) string { return v.behind(v.server(name)) }
 	v, err := r.await(ctx, r.Patience, behind)
 	if err != nil {
 		return v, err
 	}
-	return r.awaitAfter(ctx, v.interval(), r.Patience, behind)
+	r.changedAt = time.Now()
+	return r.awaitAfter(ctx, v.interval(), max(r.Patience, v.checkTime()), func(v view) string {
+		return cmp.Or(behind(v), v.unchecked("", time.Since(r.changedAt)))
+	})
 }
 
 // rejoin starts the replication of a server, unless it runs or auto_rejoin is quicker.

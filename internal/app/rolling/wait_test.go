@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
 // returnTime is how long a server of the fake takes to catch up after its restart.
@@ -77,4 +78,53 @@ func TestOldAnswerInANewViewDecidesNothing(t *testing.T) {
 		require.ErrorContains(t, f.roll(), stale)
 		require.Equal(t, []string{"s2"}, f.ran)
 	})
+}
+
+// slowChecks is a fake whose checks of s2 or s3 answer late after an event, and then find something.
+type slowChecks struct {
+	*fake
+	server string
+	event  func() bool
+	finds  func(*monitor.View, *monitor.ServerView)
+	since  time.Time
+}
+
+func (s *slowChecks) View(ctx context.Context) (monitor.View, error) {
+	v, err := s.fake.View(ctx)
+	if !s.event() {
+		s.since = time.Now()
+		return v, err
+	}
+	server := &v.Servers[slices.IndexFunc(v.Servers, func(sv monitor.ServerView) bool { return sv.Name == s.server })]
+	if server.Checked = time.Since(s.since) > 8*time.Second; server.Checked {
+		s.finds(&v, server)
+	}
+	return v, err
+}
+
+func TestBackgroundChecksAreAwaited(t *testing.T) {
+	unfit := func(v *monitor.View, _ *monitor.ServerView) {
+		v.Readiness = readiness.Blocked(readiness.Blocker{Code: "damaged_table", Text: "a table is damaged"})
+	}
+	async := func(_ *monitor.View, s *monitor.ServerView) { s.SemiSync = &monitor.SemiSyncView{Replica: true} }
+	s2IsBack := func(f *fake) bool { return len(f.ran) > 0 && f.node("s2").after(time.Now(), 20) }
+	switched := func(f *fake) bool { return f.primary == "s2" }
+	for name, tc := range map[string]struct {
+		server string
+		event  func(*fake) bool
+		finds  func(*monitor.View, *monitor.ServerView)
+		err    string
+		ran    []string
+	}{
+		"a fault after a restart":                 {"s2", s2IsBack, unfit, "a table is damaged", []string{"s2"}},
+		"no acknowledgement after a restart":      {"s2", s2IsBack, async, "without s3, 0 replicas", []string{"s2"}},
+		"no acknowledgement after the switchover": {"s3", switched, async, "without s1, 0 replicas", []string{"s2", "s3"}},
+	} {
+		inVirtualTime(t, name, 3, func(t *testing.T, f *fake) {
+			f.wakes, f.options.Patience = true, time.Minute
+			f.options.Cluster = &slowChecks{fake: f, server: tc.server, event: func() bool { return tc.event(f) }, finds: tc.finds}
+			require.ErrorContains(t, f.roll(), tc.err)
+			require.Equal(t, tc.ran, f.ran)
+		})
+	}
 }

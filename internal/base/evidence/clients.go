@@ -17,7 +17,7 @@ const countLife = 15 * time.Second
 func ToAsk(servers []topology.Server, primary int) (names []string) {
 	for i := range servers {
 		s := &servers[i]
-		if i != primary && (isReceiving(s) || (s.Up() && len(s.Replication) > 0 && !s.SemiSync.ReplicaOn)) {
+		if i != primary && (IsReceiving(s) || (s.Up() && len(s.Replication) > 0 && !s.SemiSync.ReplicaOn)) {
 			names = append(names, s.Name)
 		}
 	}
@@ -33,7 +33,8 @@ func MayLinger(servers []topology.Server, primary int) bool {
 	})
 }
 
-func isReceiving(s *topology.Server) bool {
+// IsReceiving reports whether a server is connected to a source.
+func IsReceiving(s *topology.Server) bool {
 	return s.Up() && s.SameAs == "" && slices.ContainsFunc(s.Replication, func(r topology.Replication) bool { return r.IO == "Yes" })
 }
 
@@ -113,7 +114,7 @@ func (c *Clients) Observe(servers []topology.Server, primary int, report *Client
 		if !s.Up() || s.SemiSync.ReplicaOn {
 			delete(c.since, s.Name)
 		}
-		if !isReceiving(s) {
+		if !IsReceiving(s) {
 			delete(c.status, s.Name)
 		}
 	}

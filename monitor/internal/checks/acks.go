@@ -53,6 +53,9 @@ type Acks struct {
 	// newestDump is the last dump thread that was seen beside stuck commits, and reconnectedAt when it was first seen.
 	newestDump    uint64
 	reconnectedAt time.Duration
+	// asked are the replicas of the last query, which began at askedAt. readAt is when the last successful query began.
+	asked           []string
+	askedAt, readAt time.Duration
 }
 
 func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
@@ -83,19 +86,16 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		a.searching = got.value.wait == waitsForSearch && a.search.excuses(now, now)
 		if clients, err := strconv.Atoi(a.clients); err == nil {
 			report = &evidence.ClientReport{Clients: clients, Acknowledges: got.value.acknowledges, Registered: got.value.registered, FellBack: a.fellBack}
+			a.readAt = a.askedAt
 		}
 	}
 	a.tracker.Observe(in.Servers, i, report)
 	a.recount.poll(ctx, in, i, a.hasClients(), now)
-	if e.Policy.CrossSiteSemiSync && slices.ContainsFunc(in.Servers, a.outdated) {
-		a.queries.next[name] = 0
-	}
-	if partner := acks.Partner(in.Servers, i); partner >= 0 && !in.Servers[partner].Up() { // no other replica can acknowledge
-		a.queries.next[name] = min(a.queries.next[name], now+e.Timing.Interval)
-	}
+	a.hurry(e, in, i, now)
 	if a.queries.isDue(&in.Servers[i], now) {
 		primary, replicas, list := in.Servers[i], evidence.ToAsk(in.Servers, i), evidence.MayLinger(in.Servers, i)
 		ahead, waits := Acks{count: a.count}, commitWaitStatement(e.Policy.ReplicationUser, in.Servers)
+		a.asked, a.askedAt = replicas, now
 		explain := a.unexplained < maxUnexplained
 		a.queries.start(ctx, name, now+acksInterval, func() (ackStatus, error) {
 			status, err := readAckStatus(ctx, in.Fleet, primary, replicas, list)
@@ -109,6 +109,35 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		})
 	}
 }
+
+// hurry brings the next query forward if the replicas have changed.
+func (a *Acks) hurry(e *env.Env, in Input, primary int, now time.Duration) {
+	if e.Policy.CrossSiteSemiSync && slices.ContainsFunc(in.Servers, a.outdated) {
+		a.queries.next[a.server] = 0
+	}
+	if partner := acks.Partner(in.Servers, primary); partner >= 0 && !in.Servers[partner].Up() { // no other replica can acknowledge
+		a.queries.next[a.server] = min(a.queries.next[a.server], now+e.Timing.Interval)
+	}
+	if !in.Leads || a.count != "" { // two answers in quick succession would make a waiting commit look stuck
+		return
+	}
+	for i := range in.Servers {
+		s := &in.Servers[i]
+		if a.lacksStatus(s) && (!slices.Contains(a.asked, s.Name) || a.askedAt < evidence.BootOf(s).StartedBy()) {
+			a.queries.renew(a.server)
+		}
+	}
+}
+
+// lacksStatus reports whether a connected replica has not said since its start whether it acknowledges.
+func (a *Acks) lacksStatus(s *topology.Server) bool {
+	if a.server == "" || a.server == s.Name || !evidence.IsReceiving(s) {
+		return false
+	}
+	return a.tracker.Status(s.Name) == topology.Unknown || a.readAt < evidence.BootOf(s).StartedBy()
+}
+
+func (a *Acks) owes(s *topology.Server) bool { return a.queries.owes(s.Name) || a.lacksStatus(s) }
 
 // forgetWaits keeps the answer in flight, which may show a fallback. One answer alone does not make commits count as stuck.
 func (a *Acks) forgetWaits(server string) {

@@ -7,6 +7,7 @@
 // a restart, a reset (GTIDs that go backwards), a restore (the end of a flashback or a rebuild), a new primary, a gap in the
 // probes, and a replacement in the server list. A replacement ends all that a restart, a reset or a restore ends. An answer that
 // was in flight across the event is discarded. The intervals of the checks are for what no probe shows, such as SET GLOBAL.
+// Checks.Checked reports when the new answers have arrived.
 //
 // These facts are dropped:
 //

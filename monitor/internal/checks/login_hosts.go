@@ -68,7 +68,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		s, connected := &in.Servers[i], followers(in.Servers, graph, i)
 		switch {
 		case len(connected) > 0 && !slices.EqualFunc(connected, c.asked[s.Name], sameFollower):
-			delete(c.queries.next, s.Name)
+			c.queries.expire(s.Name)
 		case len(c.refused) > 0:
 			c.queries.next[s.Name] = min(c.queries.next[s.Name], in.Now+remedyRetry)
 		case c.queries.rests(in, s.Name, loginInterval):
@@ -118,7 +118,7 @@ func (c *loginHosts) forgetAbsent(servers []topology.Server) (forgot bool) {
 func (c *loginHosts) forget(server string) {
 	if c.queries != nil {
 		delete(c.answers, server)
-		delete(c.queries.next, server)
+		c.queries.expire(server)
 	}
 }
 

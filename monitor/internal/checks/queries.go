@@ -17,8 +17,10 @@ type queries[T any] struct {
 	health  map[string]health
 	// outdated are the pending queries whose answers will be discarded.
 	outdated map[string]bool
-	mu       sync.Mutex
-	done     []answer[T]
+	// fresh are the servers for which a query has succeeded since the last event that made it due ahead of its time.
+	fresh map[string]bool
+	mu    sync.Mutex
+	done  []answer[T]
 }
 
 // answer is the result of a query.
@@ -31,6 +33,7 @@ type answer[T any] struct {
 func newQueries[T any]() *queries[T] {
 	return &queries[T]{
 		next: map[string]time.Duration{}, pending: map[string]bool{}, health: map[string]health{}, outdated: map[string]bool{},
+		fresh: map[string]bool{},
 	}
 }
 
@@ -41,6 +44,12 @@ func (q *queries[T]) isDue(s *topology.Server, now time.Duration) bool {
 
 // waiting reports whether a server has yet to answer.
 func (q *queries[T]) waiting() bool { return q != nil && len(q.pending) > 0 }
+
+// owes reports whether a server has been asked, or waits for a retry, and has no fresh answer. A server to which the check
+// does not apply is never asked, and so owes nothing.
+func (q *queries[T]) owes(server string) bool {
+	return q != nil && !q.fresh[server] && (q.pending[server] || q.health[server].failures > 0)
+}
 
 // passed reports whether the last query of a server has succeeded.
 func (q *queries[T]) passed(server string) bool {
@@ -61,10 +70,16 @@ func (q *queries[T]) start(ctx context.Context, server string, again time.Durati
 	})
 }
 
+// expire has a server asked again at once.
+func (q *queries[T]) expire(server string) {
+	delete(q.next, server)
+	delete(q.fresh, server)
+}
+
 // outdate has a server asked again, and discards the answer that is in flight. The next query waits for that one to end.
 func (q *queries[T]) outdate(server string) {
 	if q != nil {
-		delete(q.next, server)
+		q.expire(server)
 		q.outdated[server] = q.pending[server]
 	}
 }
@@ -72,7 +87,7 @@ func (q *queries[T]) outdate(server string) {
 // renew has a server asked again although its answers may still be true. It keeps the pause after a query that may be hanging.
 func (q *queries[T]) renew(server string) {
 	if q != nil && q.health[server].failures == 0 {
-		delete(q.next, server)
+		q.expire(server)
 	}
 }
 
@@ -84,6 +99,7 @@ func (q *queries[T]) answers() []answer[T] {
 	for _, a := range q.done {
 		if !q.outdated[a.server] {
 			q.health[a.server] = q.health[a.server].after(a.err)
+			q.fresh[a.server] = q.fresh[a.server] || a.err == nil
 			done = append(done, a)
 		}
 		delete(q.pending, a.server)

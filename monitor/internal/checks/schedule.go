@@ -1,6 +1,11 @@
 package checks
 
-import "github.com/lockstep-ha/lockstep/internal/base/allowance"
+import (
+	"slices"
+
+	"github.com/lockstep-ha/lockstep/internal/base/allowance"
+	"github.com/lockstep-ha/lockstep/topology"
+)
 
 // A check guards data if, without its answer, a confirmed row can be lost or the wrong server promoted. Any other check is
 // ordinary: it only informs, or what depends on it waits for the answer.
@@ -13,6 +18,18 @@ const (
 type scheduled struct {
 	periodic
 	purpose allowance.Purpose
+	// owes reports whether the check waits for an answer about the present run of a server.
+	owes func(*topology.Server) bool
+}
+
+// owedTo takes the address of a check's field, because checks replace their queries.
+func owedTo[T any](q **queries[T]) func(*topology.Server) bool {
+	return func(s *topology.Server) bool { return (*q).owes(s.Name) }
+}
+
+// Checked reports whether every check has answered for the present run of a server. Only the primary monitor runs them all.
+func (c *Checks) Checked(s *topology.Server) bool {
+	return c.leads && s.Up() && !slices.ContainsFunc(c.periodic, func(check scheduled) bool { return check.owes(s) })
 }
 
 // schedule lists the periodic checks in the order in which they are polled and report. Two more guards run only in
@@ -20,30 +37,30 @@ type scheduled struct {
 // what would go unnoticed without it.
 func (c *Checks) schedule() []scheduled {
 	return []scheduled{
-		{&c.Disks, ordinary},
-		{&c.Logins, ordinary},
-		{&c.hosts, ordinary},
-		{&c.proxy, ordinary},
-		{&c.Settings, guard},   // a successor filters what it applies or logs
-		{&c.Acks, guard},       // semi-sync has fallen back, or an unknown client acknowledges
-		{c.kills, guard},       // the primary has confirmed a commit without an acknowledgement
-		{&c.Binlogs, ordinary}, // the planners ask again
-		{&c.unconfigured, ordinary},
-		{c.connections, guard}, // a successor refuses clients
-		{c.activity, ordinary},
-		{c.intruders, guard}, // an untrusted session holds the monitors' locks
-		{c.oldLogins, ordinary},
-		{&c.reuse, guard},           // a restarted primary has reused GTIDs that a replica has
-		{c.closedBinlogs, guard},    // the primary confirms commits that no replica receives
-		{c.crashedTables, ordinary}, // the server is not used until the search has ended
-		{c.harmless, ordinary},      // an errant transaction counts as harmful until then
-		{c.harmlessLogs, ordinary},
-		{c.errantContents, ordinary},
-		{c.binlogSizes, ordinary},
-		{c.damagedTables, ordinary}, // it can take minutes, and a damaged table can still be repaired after a promotion
-		{&c.events, ordinary},
-		{c.rollovers, ordinary}, // its query only ends a fault that the probes or Settings have found
-		{c.certificates, ordinary},
-		{c.trust, ordinary},
+		{&c.Disks, ordinary, owedTo(&c.Disks.queries)},
+		{&c.Logins, ordinary, owedTo(&c.Logins.queries)},
+		{&c.hosts, ordinary, owedTo(&c.hosts.queries)},
+		{&c.proxy, ordinary, owedTo(&c.proxy.queries)},
+		{&c.Settings, guard, owedTo(&c.Settings.queries)},  // a successor filters what it applies or logs
+		{&c.Acks, guard, c.Acks.owes},                      // semi-sync has fallen back, or an unknown client acknowledges
+		{c.kills, guard, owedTo(&c.kills.queries)},         // the primary has confirmed a commit without an acknowledgement
+		{&c.Binlogs, ordinary, owedTo(&c.Binlogs.queries)}, // the planners ask again
+		{&c.unconfigured, ordinary, owedTo(&c.unconfigured.queries)},
+		{c.connections, guard, owedTo(&c.connections.queries)}, // a successor refuses clients
+		{c.activity, ordinary, owedTo(&c.activity.queries)},
+		{c.intruders, guard, owedTo(&c.intruders.queries)}, // an untrusted session holds the monitors' locks
+		{c.oldLogins, ordinary, owedTo(&c.oldLogins.queries)},
+		{&c.reuse, guard, owedTo(&c.reuse.queries)},                   // a restarted primary has reused GTIDs that a replica has
+		{c.closedBinlogs, guard, owedTo(&c.closedBinlogs.queries)},    // the primary confirms commits that no replica receives
+		{c.crashedTables, ordinary, owedTo(&c.crashedTables.queries)}, // the server is not used until the search has ended
+		{c.harmless, ordinary, owedTo(&c.harmless.queries)},           // an errant transaction counts as harmful until then
+		{c.harmlessLogs, ordinary, owedTo(&c.harmlessLogs.queries)},
+		{c.errantContents, ordinary, owedTo(&c.errantContents.queries)},
+		{c.binlogSizes, ordinary, owedTo(&c.binlogSizes.queries)},
+		{c.damagedTables, ordinary, owedTo(&c.damagedTables.queries)}, // it can take minutes, and a table can be repaired after a promotion
+		{&c.events, ordinary, owedTo(&c.events.queries)},
+		{c.rollovers, ordinary, owedTo(&c.rollovers.queries)}, // its query only ends a fault that the probes or Settings have found
+		{c.certificates, ordinary, owedTo(&c.certificates.readings)},
+		{c.trust, ordinary, owedTo(&c.trust.readings)},
 	}
 }

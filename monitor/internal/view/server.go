@@ -60,6 +60,8 @@ type ServerView struct {
 	ProbeAgeMS int64 `json:"probe_age_ms"`
 	// UptimeMS is how long ago the server started. It is nil unless the server answers.
 	UptimeMS *int64 `json:"uptime_ms,omitempty"`
+	// Checked is true once the background checks have answered for the server's present run. Only the primary monitor sets it.
+	Checked bool `json:"checked,omitempty"`
 	// LastResort is true if the server gets readers despite its lag or its stopped IO thread, because no other server can.
 	LastResort bool `json:"last_resort,omitempty"`
 	// Avoided is true if the label Drained is no setting, but only keeps new readers off rows that errant transactions have changed.

@@ -83,7 +83,7 @@ func (b *Builder) serverView(s *snapshot.Snapshot, i, primary int, lag topology.
 		v.Source = s.Servers[src[0]].Name
 		facts.BeyondSource = sv.Evidence != topology.Answered && hasMore(sv, &s.Servers[src[0]])
 	}
-	v.Restarting = b.Store.Restarts.Announced(s, sv.Name)
+	v.Restarting, v.Checked = b.Store.Restarts.Announced(s, sv.Name), b.Checks.Checked(sv)
 	if !sv.EverSeen {
 		return v
 	}
