@@ -91,7 +91,9 @@ func (s *session) read(t *table, f *finder, keys []key, locking string) ([]diges
 // count locks the rows with each key, and returns their number.
 func (s *session) count(t *table, f *finder, keys []key) ([]int, error) {
 	counts := make([]int, len(keys))
-	err := s.eachRow(t, f.search(keys, locked), "NULL"+t.steer().column, locked, func(position int, _ []mysql.FieldValue) { counts[position]++ })
+	err := s.eachRow(t, f.search(keys, locked), "NULL"+t.steer().column, locked, func(position int, _ []mysql.FieldValue) {
+		counts[position]++
+	})
 	return counts, err
 }
 
