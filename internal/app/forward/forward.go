@@ -61,6 +61,10 @@ type Forwarder struct {
 	stats    map[Port]*stats
 	pacer    throttle.Pacer
 
+	// arrivals is unbuffered, so that a session never waits for another. At most one goroutine awaits it.
+	arrivals      chan *session
+	awaitsArrival atomic.Bool
+
 	mu        sync.Mutex
 	links     map[target]*link
 	upstreams map[string]*upstream
@@ -95,6 +99,7 @@ func New(cluster string, budget *fdbudget.Budget, log zerolog.Logger) *Forwarder
 		// Clients cause these messages, and must not be able to flood the log.
 		log: log.Sample(&zerolog.BurstSampler{Burst: 10, Period: 10 * time.Second}), fullLog: log,
 		stats: map[Port]*stats{Write: {}, Read: {}}, links: map[target]*link{}, upstreams: map[string]*upstream{},
+		arrivals: make(chan *session),
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	const reason = "the monitor is starting"
@@ -300,7 +305,28 @@ func (f *Forwarder) Handle(client net.Conn, port Port) {
 		s.stats.open.Add(-1)
 		f.wg.Done()
 	})
-	go s.run()
+	select {
+	case f.arrivals <- s:
+	default:
+		go f.runSessions(s)
+	}
+}
+
+// runSessions runs s and, unless another goroutine already waits for them, later sessions. A new goroutine has to
+// grow its stack several times before it has dialed.
+func (f *Forwarder) runSessions(s *session) {
+	for {
+		s.run()
+		if !f.awaitsArrival.CompareAndSwap(false, true) {
+			return
+		}
+		select {
+		case s = <-f.arrivals:
+			f.awaitsArrival.Store(false)
+		case <-f.ctx.Done():
+			return
+		}
+	}
 }
 
 func (s *session) reserve() (err error) {

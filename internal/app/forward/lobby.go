@@ -25,20 +25,32 @@ type waiter struct {
 	admitted chan struct{}
 }
 
+// await reports whether w is admitted in time. Most clients find a free place, and need no timer.
+func (w *waiter) await(ctx context.Context, timeout time.Duration) bool {
+	select {
+	case <-w.admitted:
+		return true
+	default:
+	}
+	select {
+	case <-w.admitted:
+		return true
+	case <-time.After(timeout):
+	case <-ctx.Done():
+	}
+	return false
+}
+
 // enter waits for one of size places. The function that it returns frees the place, and may be called repeatedly.
-func (l *lobby) enter(ctx context.Context, size int, arrived time.Duration) (leave func(), err error) {
+func (l *lobby) enter(ctx context.Context, size int, arrived, timeout time.Duration) (leave func(), err error) {
 	w := &waiter{arrived, make(chan struct{})}
 	l.mu.Lock()
 	at, _ := slices.BinarySearchFunc(l.waiting, arrived, func(w *waiter, t time.Duration) int { return cmp.Compare(w.arrived, t) })
 	l.waiting = slices.Insert(l.waiting, at, w)
 	l.admit(size)
 	l.mu.Unlock()
-	select {
-	case <-w.admitted:
-	case <-ctx.Done():
-		if l.withdraw(w) {
-			return nil, errLobbyFull
-		}
+	if !w.await(ctx, timeout) && l.withdraw(w) {
+		return nil, errLobbyFull
 	}
 	return sync.OnceFunc(func() {
 		l.mu.Lock()

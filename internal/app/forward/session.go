@@ -172,9 +172,7 @@ func (s *session) attempt(l *link, then func(packet, error)) {
 		then(greeting, err)
 	}
 	u := l.upstream
-	entering, entered := context.WithTimeout(ctx, s.settings.Timeout)
-	leave, err := u.lobby.enter(entering, u.limits.Load().lobbySize(), s.arrived)
-	entered()
+	leave, err := u.lobby.enter(ctx, u.limits.Load().lobbySize(), s.arrived, s.settings.Timeout)
 	if err != nil {
 		finish(nil, err)
 		return
