@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// appliers is high because they share their flushes. Twice as many spend their time on retries when rows are contended,
-	// and gain little on MySQL.
+	// appliers is high because they share their flushes. Twice as many halve the backlog of single-row updates, but spend their time
+	// on retries when transactions contend for several rows, and gain little on MySQL.
 	appliers = 16
 	// mySQLDefaultAppliers is the default as of 8.0.27.
 	mySQLDefaultAppliers = 4

@@ -236,7 +236,8 @@ func (d *decoder) addRows(kind replication.EventType, e *replication.RowsEvent) 
 	case kind == replication.PARTIAL_UPDATE_ROWS_EVENT:
 		return refuse(PartialJSON, "an update of %s was logged with binlog_row_value_options=PARTIAL_JSON", t.name)
 	case !full(e.ColumnBitmap1, len(e.Table.ColumnType)) || e.ColumnBitmap2 != nil && !full(e.ColumnBitmap2, len(e.Table.ColumnType)):
-		return refuse(PartialImage, "a change of %s was logged without all columns, not with binlog_row_image=FULL", t.name)
+		return refuse(PartialImage, "a change of %s was logged without all columns: not with binlog_row_image=FULL, "+
+			"or by a server that omits generated columns", t.name)
 	}
 	return d.addImages(t, kind, e)
 }
