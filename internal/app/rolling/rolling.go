@@ -85,7 +85,7 @@ type Run struct {
 	// askedAt is when the last view was requested, and relievedIn is the last tick in which relieve has acted.
 	askedAt    time.Time
 	relievedIn uint64
-	// changedAt is when a restarted server last caught up, or the run's switchover ended.
+	// changedAt is when the run began, a restarted server last caught up, or the run's switchover ended.
 	changedAt time.Time
 }
 
@@ -214,6 +214,7 @@ func (r *Run) Execute(ctx context.Context) error {
 	if err := r.confirmHold(ctx); err != nil {
 		return err
 	}
+	r.changedAt = time.Now() // an earlier run may have just switched over
 	if err := r.visitAll(ctx); err != nil {
 		if refused, ok := errors.AsType[*RefusedError](err); ok {
 			err = errors.New("this run has lost its hold on the cluster: " + refused.Reason)

@@ -118,7 +118,8 @@ func (a *Acks) hurry(e *env.Env, in Input, primary int, now time.Duration) {
 	if partner := acks.Partner(in.Servers, primary); partner >= 0 && !in.Servers[partner].Up() { // no other replica can acknowledge
 		a.queries.next[a.server] = min(a.queries.next[a.server], now+e.Timing.Interval)
 	}
-	if !in.Leads || a.count != "" { // two answers in quick succession would make a waiting commit look stuck
+	// Two answers in quick succession would make a waiting commit look stuck.
+	if mayShowWaits := a.count != "" || a.queries.pending[a.server]; mayShowWaits || !in.Leads {
 		return
 	}
 	for i := range in.Servers {

@@ -31,6 +31,8 @@ type restartRig struct {
 	delay time.Duration
 	err   error
 	async bool
+	// With waiting, a commit waits on the primary.
+	waiting bool
 }
 
 func (*restartRig) Lacks() ability.Set { return ^ability.Side }
@@ -45,6 +47,10 @@ func (r *restartRig) Look(_ context.Context, server, sql string) ([]sqlrows.Tabl
 	switch {
 	case sql == acksStatement:
 		table.Rows = [][]*string{{new("Rpl_semi_sync_master_clients"), new("1")}}
+		if r.waiting {
+			table.Rows = append(table.Rows, []*string{new("Rpl_semi_sync_master_wait_sessions"), new("1")},
+				[]*string{new("Rpl_semi_sync_master_yes_tx"), new("7")})
+		}
 	case sql == acks.ReplicaStatusStatement && !r.async:
 		table.Rows = [][]*string{{new("Rpl_semi_sync_slave_status"), new("ON")}}
 	}
@@ -121,4 +127,31 @@ func TestAcknowledgementIsReadAtOnceAfterARestart(t *testing.T) {
 			require.Equal(t, topology.No, r.checks.Acks.tracker.Status("s2"))
 		})
 	}
+}
+
+func TestRestartDuringAReadDoesNotMakeACommitLookStuck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRestartRig(t, func(c *Checks) periodic { return &c.Acks })
+		r.delay, r.waiting = time.Second, true
+		r.checkedAfter(acksInterval)
+		r.s2.StartedAt, r.delay = r.Now()+time.Millisecond, 0
+		for _, pause := range []time.Duration{time.Second / 2, time.Second, time.Millisecond} {
+			r.checkedAfter(pause)
+			require.False(t, r.checks.Acks.Stuck("s1"))
+		}
+	})
+}
+
+func TestPostponedCheckIsStillOwed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRestartRig(t, func(c *Checks) periodic { return &c.Settings })
+		r.s2.StartedAt, r.s2.NoSpace = r.Now(), true
+		require.False(t, r.checkedAfter(0))
+
+		r = newRestartRig(t, func(c *Checks) periodic { return c.damagedTables })
+		r.s2.StartedAt, r.s2.Rebuilding = r.Now(), "load"
+		require.False(t, r.checkedAfter(0))
+	})
 }

@@ -123,6 +123,9 @@ func (c *damagedTables) searchAgain(server string) {
 	}
 }
 
+// owes includes a search that an operation puts off.
+func (c *damagedTables) owes(s *topology.Server) bool { return c.servers[s.Name].stage == searchBegun }
+
 // holdsUpRejoin reports whether a deposed server waits for its search. A search that fails keeps no server out.
 func (c *damagedTables) holdsUpRejoin(s *topology.Server) bool {
 	d := c.servers[s.Name]

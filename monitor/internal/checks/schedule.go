@@ -41,7 +41,7 @@ func (c *Checks) schedule() []scheduled {
 		{&c.Logins, ordinary, owedTo(&c.Logins.queries)},
 		{&c.hosts, ordinary, owedTo(&c.hosts.queries)},
 		{&c.proxy, ordinary, owedTo(&c.proxy.queries)},
-		{&c.Settings, guard, owedTo(&c.Settings.queries)},  // a successor filters what it applies or logs
+		{&c.Settings, guard, c.Settings.owes},              // a successor filters what it applies or logs
 		{&c.Acks, guard, c.Acks.owes},                      // semi-sync has fallen back, or an unknown client acknowledges
 		{c.kills, guard, owedTo(&c.kills.queries)},         // the primary has confirmed a commit without an acknowledgement
 		{&c.Binlogs, ordinary, owedTo(&c.Binlogs.queries)}, // the planners ask again
@@ -57,7 +57,7 @@ func (c *Checks) schedule() []scheduled {
 		{c.harmlessLogs, ordinary, owedTo(&c.harmlessLogs.queries)},
 		{c.errantContents, ordinary, owedTo(&c.errantContents.queries)},
 		{c.binlogSizes, ordinary, owedTo(&c.binlogSizes.queries)},
-		{c.damagedTables, ordinary, owedTo(&c.damagedTables.queries)}, // it can take minutes, and a table can be repaired after a promotion
+		{c.damagedTables, ordinary, c.damagedTables.owes}, // it can take minutes, and a damaged table can still be repaired after a promotion
 		{&c.events, ordinary, owedTo(&c.events.queries)},
 		{c.rollovers, ordinary, owedTo(&c.rollovers.queries)}, // its query only ends a fault that the probes or Settings have found
 		{c.certificates, ordinary, owedTo(&c.certificates.readings)},
