@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/test/testdb"
@@ -59,7 +58,8 @@ func (c *cluster) restarter(b *testing.B) (program string, restarts <-chan time.
 		for requests.Scan() {
 			i := slices.IndexFunc(c.Servers, func(s *testdb.Server) bool { return s.Name() == requests.Text() })
 			began, status := time.Now(), 0
-			if !assert.NoError(b, c.Servers[i].Restart(b.Context())) {
+			if err := c.Servers[i].Restart(b.Context()); err != nil {
+				b.Error(err)
 				status = 1
 			}
 			times <- time.Since(began)

@@ -89,11 +89,11 @@ func eachDataSet(b *testing.B, run func(*testing.B, dataSet)) {
 	}
 }
 
-func (own cost) compare(b *testing.B, byHand cost) {
-	own.report(b, "lockstep")
+func (c cost) compare(b *testing.B, byHand cost) {
+	c.report(b, "lockstep")
 	byHand.report(b, "by-hand")
-	b.ReportMetric(own.cpu.Seconds()/byHand.cpu.Seconds(), "ratio")
-	b.ReportMetric(own.wall.Seconds()/byHand.wall.Seconds(), "wall-ratio")
+	b.ReportMetric(c.cpu.Seconds()/byHand.cpu.Seconds(), "ratio")
+	b.ReportMetric(c.wall.Seconds()/byHand.wall.Seconds(), "wall-ratio")
 }
 
 // unconnected starts empty servers that have only the account admin. Their IDs differ from those of a served cluster.
