@@ -120,7 +120,8 @@ func fill(b *testing.B, s *testdb.Server, tables, rows int) {
 		"CREATE DATABASE big",
 	}
 	for t := 1; t <= tables; t++ {
-		statements = append(statements, fmt.Sprintf("CREATE TABLE big.t%d (id INT PRIMARY KEY, k INT, c CHAR(128), pad CHAR(64), KEY (k))", t))
+		statements = append(statements,
+			fmt.Sprintf("CREATE TABLE big.t%d (id INT PRIMARY KEY, k INT, c CHAR(128), pad CHAR(64), KEY (k))", t))
 		if rows > 0 {
 			statements = append(statements, fmt.Sprintf(`INSERT INTO big.t%[1]d
 				WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < %[2]d)

@@ -57,7 +57,7 @@ func (c *Checks) schedule() []scheduled {
 		{c.harmlessLogs, ordinary, owedTo(&c.harmlessLogs.queries)},
 		{c.errantContents, ordinary, owedTo(&c.errantContents.queries)},
 		{c.binlogSizes, ordinary, owedTo(&c.binlogSizes.queries)},
-		{c.damagedTables, ordinary, c.damagedTables.owes}, // it can take minutes, and a damaged table can still be repaired after a promotion
+		{c.damagedTables, ordinary, c.damagedTables.owes}, // it can take minutes, and a table can still be repaired after a promotion
 		{&c.events, ordinary, owedTo(&c.events.queries)},
 		{c.rollovers, ordinary, owedTo(&c.rollovers.queries)}, // its query only ends a fault that the probes or Settings have found
 		{c.certificates, ordinary, owedTo(&c.certificates.readings)},

@@ -185,7 +185,7 @@ func integer(cell []byte, unsigned bool) string {
 
 func signed(cell []byte) int64 {
 	unused := 64 - 8*len(cell)
-	return int64(mysql.FixedLengthInt(cell)<<unused) >> unused
+	return int64(mysql.FixedLengthInt(cell)<<unused) >> unused //nolint:gosec // extends the sign
 }
 
 func floatValue(f field, cell []byte) float64 {

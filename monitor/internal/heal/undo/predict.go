@@ -32,7 +32,7 @@ func predictValue(b []byte, c column, f field, cell []byte) (_ []byte, ok bool) 
 	switch c.dataType {
 	case "tinyint", "smallint", "mediumint", "int", "bigint":
 		if !c.unsigned {
-			return appendNumber(b, uint64(signed(cell))), true
+			return appendNumber(b, uint64(signed(cell))), true //nolint:gosec // only the bits are compared
 		}
 		fallthrough
 	case "enum", "set":

@@ -108,7 +108,8 @@ func (t tableReversal) checkChanges(file io.ReaderAt) error {
 // checkScans refuses a table without a key if finding the rows would outlast the flashback.
 func checkScans(t *table, s *savedTable) error {
 	if t.scanned*s.rows > maxScanned {
-		return refuse(NoKey, "%s has no primary key, and the server would read about %d rows for each of %d changes", t.name, t.scanned, s.rows)
+		return refuse(NoKey, "%s has no primary key, and the server would read about %d rows for each of %d changes",
+			t.name, t.scanned, s.rows)
 	}
 	return nil
 }
