@@ -3,6 +3,7 @@ package rolling
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,15 +37,15 @@ func TestOwnWaits(t *testing.T) {
 		require.Less(t, time.Since(start)-3*returnTime, 12*time.Second)
 	})
 	inVirtualTime(t, "outlast replication that fails at once", 3, func(t *testing.T, f *fake) {
-		var failsAt time.Time
+		var failsAt atomic.Pointer[time.Time] // the hold is renewed while the program runs
 		f.wakes, f.options.Patience = true, time.Minute
 		f.hook = func(string) error {
 			time.Sleep(returnTime)
-			failsAt = time.Now().Add(900 * time.Millisecond)
+			failsAt.Store(new(time.Now().Add(900 * time.Millisecond)))
 			return nil
 		}
 		f.options.Cluster = afterCommand{f, func() {
-			if !failsAt.IsZero() && time.Now().After(failsAt) {
+			if at := failsAt.Load(); at != nil && time.Now().After(*at) {
 				f.node("s2").stopped = true
 			}
 		}}
