@@ -39,10 +39,25 @@ func (in *Input) unconfirmed() int {
 
 // ReopenedByResume names the server that becomes writable if the operator hands the primary back now; "" for none.
 func (in *Input) ReopenedByResume() string {
-	if p, _ := readOnlyPrimary(in); p != nil && in.awaitsOperator() && keptWritable(in) {
+	if p, _ := readOnlyPrimaryBeside(in, closedByResume(in)); p != nil && in.awaitsOperator() && keptWritable(in) {
 		return p.Name
 	}
 	return ""
+}
+
+// closedByResume returns the replica that is set read-only once the operator has handed the primary back; -1 for none. The operator
+// has opened that replica, but it still follows the primary and has taken no write, so closing it gives nothing up.
+func closedByResume(in *Input) int {
+	p, primary := in.livePrimary()
+	if p == nil || !in.guardsReplicas() {
+		return -1
+	}
+	for _, i := range in.Graph.Below(primary, false) {
+		if sv := &in.Servers[i]; promotedByHand(in, sv) && in.available(sv) && topology.HasAll(in.Servers, primary, i) {
+			return i
+		}
+	}
+	return -1
 }
 
 // promotedByHand reports whether an operator has opened one other server instead of the read-only primary.
@@ -134,7 +149,10 @@ func unfinishedMoveFaults(in *Input) []snapshot.Fault {
 		f.Remedy = "to complete that, remove the replication source of " + to + ", and follow lockstepctl explain"
 	}
 	if in.ReopenedByResume() == from && mayResume(in, primary).OK() {
-		f.Remedy += "; to keep " + from + " as the primary, run lockstepctl resume, and then rejoin " + to
+		f.Remedy += "; to keep " + from + " as the primary, run lockstepctl resume"
+		if i != closedByResume(in) {
+			f.Remedy += ", and then rejoin " + to
+		}
 	}
 	return []snapshot.Fault{f}
 }

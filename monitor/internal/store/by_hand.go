@@ -12,10 +12,11 @@ import (
 // Watches has the watch of each server.
 type Watches map[string]evidence.Watch
 
-// StoppedPrimary returns the primary that an operator has set read-only, if that server answers; otherwise nil.
+// StoppedPrimary returns the primary that an operator has set read-only, if that server answers; otherwise nil. A new primary
+// monitor asks before it has observed the server, which may have restarted since the watch was stored.
 func (w Watches) StoppedPrimary(s *snapshot.Snapshot) *topology.Server {
 	for i := range s.Servers {
-		if sv := &s.Servers[i]; w[sv.Name].Change == evidence.WritesStopped && sv.Up() && sv.ReadOnly == topology.Yes {
+		if sv := &s.Servers[i]; w[sv.Name].Change == evidence.WritesStopped && w[sv.Name].StopsWrites(sv) {
 			return sv
 		}
 	}
