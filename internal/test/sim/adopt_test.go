@@ -76,3 +76,21 @@ func TestAdoptionNeedsAllLiveReplicas(t *testing.T) {
 		require.False(t, c.servers[1].publishes(), "seed %d", seed)
 	}
 }
+
+// No failover is on record, and the waiting commits keep SET GLOBAL read_only=1 from ending.
+func TestPrimaryThatAnotherToolHasReplacedIsHealed(t *testing.T) {
+	t.Parallel()
+	for _, semiSync := range []bool{true, false} {
+		c := installedCluster(t, "MariaDB")
+		c.mustAccept(t, monitor.Command{Action: monitor.ActPause})
+		cutOffAmidWrites(c)
+		c.pass(5 * time.Second)
+		promoteByHand(t, c, c.servers[2:])
+		c.servers[1].semi.primary = semiSync
+		c.rest()
+		c.mustAccept(t, monitor.Command{Action: monitor.ActResume})
+		c.net.heal()
+		c.pass(interruptionLasts)
+		c.starAround(t, c.servers[1])
+	}
+}

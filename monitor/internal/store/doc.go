@@ -18,8 +18,9 @@
 //
 //   - Any former primary is replaced.
 //   - A former primary is also deposed, until it rejoins, if a failover has replaced it, if an operator has replaced it without
-//     loss (failover/bypass.go), or if its predecessor serves again. Only a deposed server is healed, and a server is deposed only
-//     if the policy has a use for that (healing.go). Otherwise failed.go remembers the server that a failover has replaced.
+//     loss (failover/bypass.go), if its predecessor serves again, or if another server serves while it may still be writable.
+//     Only a deposed server is healed, and a server is deposed only if the policy has a use for that (healing.go). Otherwise
+//     failed.go remembers the server that a failover has replaced.
 //   - A server is overruled if a promotion has given up its extra transactions. Those transactions no longer count against the
 //     primary.
 //
