@@ -15,6 +15,38 @@
 // statement whose answer was lost is neither taken as done nor repeated: what
 // was seen afterwards decides. It does not decide when a failover is due because
 // of locks; Detector says from which instant on that is safe.
+//
+// # Revoking acknowledgements
+//
+// With silent_primary_delay, a failover replaces a primary that may still be running, without waiting for its locks. revoke.go has
+// the conditions. With a write probe, that also applies to a primary that answers, in two cases:
+//
+//   - Its storage has stalled. It logs nothing, and the probe fails with a storage error, waits for disk space, or sees InnoDB
+//     write nothing. A binary log that is merely busy does not count, because a large commit looks the same. Probes that only hang
+//     count after 6 s, or three timeouts if that is less, because network volumes stall for some seconds and recover.
+//   - It is cut off from its replicas. A commit waits, no thread is still sending, and every replica runs but receives nothing. All
+//     servers must answer promptly, or the network may be bad everywhere. MariaDB sends no heartbeats while it searches the binary
+//     log for a GTID, so a search by a replication account excuses the primary for up to a minute.
+//
+// All acknowledgers are configured replicas, and these steps take them away:
+//
+//  1. Stop the IO thread of every replica. The old primary gets no acknowledgement for anything new.
+//  2. Let the successor apply its relay log, and check that no replica has received more. It then has everything that was ever
+//     acknowledged, including commits that the old primary confirms only when it resumes.
+//  3. Point every other replica to the successor. Before each, check that all replicas answer, none has restarted, and none
+//     receives.
+//  4. Promote the successor, which removes its own channel, and publish it.
+//
+// A stopped IO thread starts again with its server, but steps 3 and 4 change what the servers store. A restart before that ends the
+// connection with the replica's server lock, and no statement is sent without it. If the primary recovers before step 4, or a step
+// fails, everything is undone, except on a replica on which step 3 hangs. If the monitor dies, the next one decides afresh.
+//
+// A monitor that has just taken over need not settle first. It holds the server lock of every replica, so its predecessor can
+// change none of them, and it sees that none was promoted.
+//
+// The argument assumes that every my.cnf has read_only=1, and that nobody turns semi-sync off on the old primary or gives it a new
+// semi-sync client. A MaxScale relies on the lock times, and goes unnoticed if it shares Lockstep's account and has never held a
+// lock.
 package planning
 
 // To learn the package, start with PlanSwitchover. The interpreter runs lanes of steps. The main lane, Plan.Steps, includes the

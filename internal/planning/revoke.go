@@ -12,7 +12,7 @@ import (
 )
 
 // Revocation is what a monitor knows, beyond a probe, about fencing the primary by taking its replicas
-// away. docs/design/promotion.md#revoking-acknowledgements has the argument.
+// away. The package comment has the argument.
 type Revocation struct {
 	// AcknowledgersKnown is set if all semi-sync clients of the primary were configured replicas at the last count.
 	AcknowledgersKnown bool

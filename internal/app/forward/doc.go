@@ -60,4 +60,8 @@
 // If the server refuses the query (port_check_failed), slow replies wait for the monitor's next probes instead. While MySQL
 // also has too few replicas, a fast reply waits for the next refusal, which shows that no shutdown has begun. No other fast
 // reply is held while the query is refused.
+//
+// A server that is shutting down does not answer the query, so the port closes the connections whose replies it holds. On MySQL,
+// the port can miss a fast commit if the last replica disconnects and the shutdown begins between two queries. That gap is at most
+// a second, or one interval while the query is refused.
 package forward

@@ -47,4 +47,18 @@
 //
 // A query that hangs in a secondary stops all its checks of that server, until the query ends or the monitor takes over. The
 // secondary shows "Not ready" meanwhile.
+//
+// # Writes on a MySQL replica
+//
+// To store the state or the server list on a replica, or to disable the events of a server that rejoins, the monitor turns
+// super_read_only off for one statement, while read_only stays on. A privileged client can write in that moment, so package store
+// leaves out the writes that no failover depends on. [Gate] may postpone a write. The evidence about commits waits only for a lock,
+// because a failover without it could lose confirmed rows. Three other designs each have a worse fault:
+//
+//   - Replicated rows would stop appliers or overwrite newer rows, because operations and earlier releases write each copy
+//     separately. Earlier releases would not read a second table, a lagging replica would not show it, and a standby has no
+//     primary.
+//   - A persisted variable would not be read by earlier releases, and would override the operator's own value in my.cnf.
+//   - If the applier were stopped for the write, the START could undo an operator's STOP, a concurrent change of the source would
+//     discard the relay log, and a STOP that waits for a long statement would hold up a failover.
 package allowance

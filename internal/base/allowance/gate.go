@@ -51,7 +51,7 @@ const (
 // and deadlocks with parallel appliers that keep the commit order. MySQL then retries a transaction, unless that has changed
 // a non-transactional table: the applier stops with error 3030, and the table has a row too many.
 //
-// docs/design/promotion.md says why the write is needed, and why it does not stop the applier instead.
+// The package comment says why the write is needed, and why it does not stop the applier instead.
 type Gate struct {
 	mu      sync.Mutex
 	tickets uint64

@@ -8,7 +8,7 @@ import (
 )
 
 // Overtime is how long a monitor waits for an answer on a lock connection that loses packets.
-// docs/design/guarantees.md#lossy-links has the argument.
+// The package comment has the argument.
 
 // lossyLeases is for how many leases a lost packet is remembered.
 const lossyLeases = 4

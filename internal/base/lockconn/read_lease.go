@@ -7,7 +7,7 @@ import (
 )
 
 // ReadLeaseTerms are how long each kind of evidence extends a read lease. They depend only on the timing, which all monitors
-// share. docs/design/guarantees.md#read-leases has the argument.
+// share. Package follower has the argument.
 type ReadLeaseTerms struct {
 	// Heard counts from an instant after which a replica has received something from the primary.
 	Heard time.Duration

@@ -14,7 +14,7 @@ import (
 )
 
 // isolation notices that a primary which answers has been cut off from all its replicas for silent_primary_delay.
-// docs/design/promotion.md#revoking-acknowledgements lists the conditions.
+// The comment of package planning lists the conditions.
 type isolation struct {
 	// received is what the replicas have received. It has not changed, and they have lacked a commit, from since on.
 	received string

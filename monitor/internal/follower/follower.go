@@ -1,5 +1,3 @@
-// Package follower is the rule by which a process without the majority accepts a published primary.
-// Secondary monitors and the router's lock source both use it. The package does no I/O.
 package follower
 
 import (

@@ -13,7 +13,7 @@ import (
 // A primary with lossless semi-sync can be replaced while views still name it. It confirms no write then, but it answers reads.
 // A view therefore has a read lease, after which clients hold their requests, and a successor is published only when all
 // read leases on its predecessor have ended. Renew and End are the two sides of that rule, and must change together.
-// docs/design/guarantees.md#read-leases has the argument.
+// The package comment has the argument.
 
 // Sight is one observation of all servers, for the read leases.
 type Sight struct {

@@ -1,8 +1,26 @@
 // Package heal repairs a former primary that cannot rejoin, with a flashback, a restart or a rebuild, after saving the
 // transactions that only it has. The decisions are in decide.go and flashback_decide.go. See docs/operate/healing.md.
 //
-// A waiting commit can be confirmed without a replica, so automatic healing first needs a proof that this has not happened.
-// docs/design/killed-commits.md#healing lists the proofs.
+// # Proofs that no client was told
+//
+// A waiting commit can be confirmed without a replica (docs/design/killed-commits.md). Under lossless semi-sync, automatic healing
+// therefore discards a transaction only with one of these proofs:
+//
+//   - The server still runs, and the transaction lies beyond Binlog_snapshot_position (MariaDB) or is not in gtid_executed (MySQL).
+//   - restart_command has killed the server just after that check.
+//   - A flashback has disconnected the clients before it ended the waits.
+//   - MySQL has crashed, semi-sync was lossless at the failover, no shutdown was seen, and that run of the server was not seen
+//     running or in maintenance afterwards.
+//
+// A flashback always needs a proof. restart_command and auto_rebuild need none in an asynchronous cluster, in which neither the
+// failover, the recorded settings, nor those of the former or the present primary were lossless.
+//
+// A restart counts as a crash only if the run that logged the transaction did not end its binary log with a Stop event. A shutdown
+// that is killed writes no such event, so the monitor also stores that it has seen one begin. On MariaDB, any restart but that of
+// restart_command erases the evidence, which is why prepare sets up semi-sync recovery despite its third flush.
+//
+// In two cases the server shows nothing, and confirmed transactions remain only in the saved file: MySQL crashes after a shutdown
+// has begun unseen or just after semi-sync was off unseen, or a wait ends between the last check and the effect of restart_command.
 //
 // # Which method applies
 //

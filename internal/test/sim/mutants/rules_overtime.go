@@ -5,7 +5,7 @@ const (
 	overtimeFile    = overtimePackage + "/overtime.go"
 )
 
-// overtimeMutants break the rules of docs/design/guarantees.md#lossy-links.
+// overtimeMutants break the rules for lossy links in the comment of package lockconn.
 var overtimeMutants = []mutant{
 	{"only a lossy link gets more than the timeout", test{overtimePackage, "TestDeadline"}, []edit{
 		{overtimeFile, "if !l.Lossy(now, t) {", "if false {"},
