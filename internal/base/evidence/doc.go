@@ -98,4 +98,9 @@
 //
 // A restart shows in the server's uptime, which [Boot] interprets. If a step of the server's clock has made the uptime too long,
 // the row "runs" corrects Server.StartedAt for all decisions. See [Run].
+//
+// MariaDB's crash recovery removes unconfirmed transactions that a missing replica may have applied. The same server would reuse
+// their GTIDs, and the difference would never show. So the primary moves if one replica stays down, and a later failover does not
+// promote the former primary before it has fetched those transactions again. A monitor that never saw the failed primary cannot
+// check this.
 package evidence

@@ -31,4 +31,11 @@
 //
 // Another monitor may have moved the primary while this monitor was not looking. A monitor therefore identifies the primary anew if
 // it has advertised none for the notice time, unless it was the primary monitor then and has kept its majority since.
+//
+// # Promotions by another tool
+//
+// Rule 10 applies even with auto_failover off. The new primary must be the only writable server, follow no other primary, and be
+// fit to lead. At least one replica must be alive, all live replicas must follow the new primary, and none may have received more.
+// If the new primary stopped replicating while the old one still answered, it needs every transaction that the monitor saw there.
+// Adoption runs no fence_command and sets up no semi-sync. In a pair, no replica can confirm the promotion, so it is not adopted.
 package advertise
