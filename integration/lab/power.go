@@ -120,7 +120,7 @@ func powerPage(about report.Report, b batch, rounds []powerRound) string {
 	}
 	return fmt.Sprintf(`# Power failures on %s
 
-docs/contributing/lab.md#power-failures describes the method and the columns.
+docs/contributing/lab.md#power-failures describes the method.
 
 Lockstep %s, %s, on %s. Clusters at a time: %d. Load average at the end: %.0f.%s
 

@@ -241,7 +241,7 @@ var Refusals = []Group{
 		{Code: "not_inspected", Verdict: MayBlock, Traits: Unread,
 			Doc: "The binary log could not be read, or `salvage_dir` written"},
 		{Code: "not_deposed", Verdict: MayBlock, Traits: Forcible,
-			Doc: "There is no record that a failover replaced this server; such records need `salvage_dir`. If the server lost " +
+			Doc: "There is no record that this server is a replaced primary; such records need `salvage_dir`. If the server lost " +
 				"transactions in a crash and then took writes, rebuild it. Otherwise use `--force`"},
 		{Code: "confirmed", Verdict: MayBlock,
 			Offers: []Offer{flashbackByHand},
