@@ -41,6 +41,37 @@ func TestReuseNeedsProof(t *testing.T) {
 	}
 }
 
+func TestReuseIsFoundWithoutSeeingTheRestart(t *testing.T) {
+	for name, x := range map[string]struct {
+		errno           uint64
+		logged, resetTo int
+		differ          []string
+	}{
+		"the primary refuses a replica that is ahead": {errno: 1236, logged: 9, differ: []string{"s3"}},
+		"the replica was probed a moment later":       {logged: 9},
+		"the primary has purged what comes next":      {errno: 1236, logged: 10},
+		"the replica is reset too":                    {errno: 1236, logged: 1, resetTo: 1},
+	} {
+		var r Reuse
+		w := newWorld()
+		tick(w)
+		logs(x.logged)(w)
+		w.servers[2].SlavePos = at(10)
+		w.change(2, func(l *topology.Replication) { l.IOErrno = x.errno })
+		r.Observe(w.servers, 0)
+		require.Empty(t, r.Differ(), name)
+
+		w.change(2, func(l *topology.Replication) { l.IOErrno = 0 })
+		if x.resetTo != 0 {
+			w.servers[2].SlavePos = at(x.resetTo)
+			r.Observe(w.servers, 0)
+		}
+		logs(16)(w)
+		r.Observe(w.servers, 0)
+		require.Equal(t, x.differ, r.Differ(), name)
+	}
+}
+
 // A mark would rule out the replica that has to replace the outdated primary.
 func TestReuseSparesTheSuccessorOfAnOutdatedPrimary(t *testing.T) {
 	for name, x := range map[string]struct {

@@ -38,4 +38,7 @@ var epochMutants = []mutant{
 	{"a replica with a reused GTID is found", test{sim, "TestGTIDsReusedByAPrimaryThatStartsWritableAreReported"}, []edit{
 		{"internal/base/evidence/reuse.go", "r.differ[s.Name] = seen", "_ = seen"},
 	}},
+	{"a refused replica shows a lost GTID", test{evidence, "TestReuseIsFoundWithoutSeeingTheRestart"}, []edit{
+		{"internal/base/evidence/reuse.go", "r.noteRefusal(s, p, link, id)", ""},
+	}},
 }
