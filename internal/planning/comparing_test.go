@@ -24,3 +24,15 @@ func TestServerThatIsBeingComparedPassesCommitsOn(t *testing.T) {
 		require.Contains(t, plan.Reason, "s3 first catches up from s2")
 	}
 }
+
+func TestRemedyForAnOutdatedPrimaryBesideAMarkedPartner(t *testing.T) {
+	t.Parallel()
+	marked := func(s *topology.Server) { s.Rebuilding, s.Comparing = "its flashback is unfinished", true }
+	partner := replica(2, 1, lost, marked, received("0-1-101"))
+	_, err := PlanFailover(cluster(server(1, readOnly, probedAs(topology.Outdated)), partner), policy(), Request{})
+	require.ErrorContains(t, err, "lockstepctl recover s1 --config FILE --force")
+
+	_, err = PlanFailover(cluster(server(1, down), partner), policy(), Request{})
+	require.Error(t, err)
+	require.NotContains(t, err.Error(), "lockstepctl recover s1")
+}

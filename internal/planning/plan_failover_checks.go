@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
+	"github.com/lockstep-ha/lockstep/internal/util/human"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 	"github.com/lockstep-ha/lockstep/topology/gtid"
@@ -91,10 +93,30 @@ func (f *failoverPlanner) chooseWithoutCatchUp(candidates []candidate) successio
 		if len(eligible) > 1 { // none of them has all transactions
 			ranking.Reason += " (" + f.holdings(eligible) + ")"
 		}
-		f.k.noCandidate(ranking, candidates, f.wayWithoutGTIDs())
+		f.k.noCandidate(ranking, candidates, cmp.Or(f.wayWithoutGTIDs(), f.wayWithoutMarked()))
 	}
 	i := f.c.Index(name)
 	return succession{to: i, donor: i, reason: reason}
+}
+
+// wayWithoutMarked is the remedy for a primary that has lost transactions, if every server that could replace it has an unfinished
+// flashback or rebuild; otherwise "". Neither operation can end without a primary, so waiting would not help.
+func (f *failoverPlanner) wayWithoutMarked() string {
+	var marked []string
+	for i := range f.c.Servers {
+		switch s := &f.c.Servers[i]; {
+		case i == f.c.Primary:
+		case s.Rebuilding != "":
+			marked = append(marked, s.Name)
+		case !s.Witness && !acks.Partial(&f.from, s):
+			return ""
+		}
+	}
+	if len(marked) == 0 || f.from.Evidence != topology.Outdated {
+		return ""
+	}
+	return "save the transactions that " + f.from.Name + " lacks, if you need them. Then go on without them, and afterwards add and " +
+		"rebuild " + strings.Join(marked, " and ") + ": lockstepctl recover " + human.ShellWord(f.from.Name) + " --config FILE --force"
 }
 
 // withoutForks rules out the replicas that continue the history of a former primary. Their higher GTID numbers would

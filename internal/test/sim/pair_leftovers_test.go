@@ -77,6 +77,36 @@ func TestRestartedPrimaryOfAPairWaitsForItsPartner(t *testing.T) {
 	})
 }
 
+// The crash removes a waiting commit that the partner has, and the partner's rows cannot be compared without a primary.
+func TestRemedyWhenThePrimaryOfAPairCrashesDuringAFlashback(t *testing.T) {
+	t.Parallel()
+	for _, layout := range pairLayouts {
+		t.Run(layout, func(t *testing.T) {
+			t.Parallel()
+			c := newPair(t, layout, "MariaDB", func(o *Options) { o.Members, o.Rebuild, o.Layout.NoAcknowledger = true, false, "wait" })
+			s1, s2 := c.servers[0], c.servers[1]
+			s1.undoing.compareFails = true
+			cutOffAmidWrites(c)
+			c.rest()
+			c.net.heal()
+			c.pass(30 * time.Second)
+			require.True(t, s1.follows(s2) && s1.undoing.unverified)
+			confirmed := c.commitOn(s2)
+			c.pass(time.Second)
+			c.loseAcks(s2, 2*time.Second)
+			c.commitOn(s2)
+			c.pass(500 * time.Millisecond)
+			c.crash(s2, false, time.Second)
+			c.pass(20 * time.Second)
+			require.True(t, confirmed.acked && s2.readOnly)
+			require.Contains(t, c.leader().View().Diagnoses[0].String(), "lockstepctl recover s2 --config FILE --force")
+
+			require.NoError(t, c.recoverAs(t, recovery.Request{Server: s2.name, Force: true}, -1))
+			c.serves(t, s2, confirmed)
+		})
+	}
+}
+
 func TestClaimThatWasGivenUpDoesNotReturn(t *testing.T) {
 	t.Parallel()
 	suite.Extended(t)
