@@ -110,7 +110,9 @@ func (r *Run) Advance(ctx context.Context, c Cluster, s Servers) time.Duration {
 		r.boot = evidence.BootOf(&to)
 	}
 	r.listOldConnections(ctx, c, s)
-	if !r.Plan.Revokes { // a revocation stores its intent while it waits for the IO threads to stop
+	// A revocation stores its intent while it waits for the IO threads to stop. That of a pair uses the state table first anyway,
+	// and is not repeated if its only successor fails, so an unrecorded stop would pass for an operator's.
+	if !r.Plan.Revokes || c.KeepsAlone {
 		r.declare(ctx, c, s)
 	}
 	for !r.Ended() && !r.main.finished() {

@@ -107,6 +107,22 @@ func TestRemedyWhenThePrimaryOfAPairCrashesDuringAFlashback(t *testing.T) {
 	}
 }
 
+func TestRevocationInAPairRecordsItsStopsFirst(t *testing.T) {
+	t.Parallel()
+	eachPair(t, "partition", []string{"delayed"}, unchanged, func(t *testing.T, c *cluster, _, s2 *server) {
+		recorded := ""
+		c.onStatement = func(_ *instance, s *server, sql string) {
+			if strings.HasSuffix(sql, "IO_THREAD") {
+				c.onStatement, recorded = nil, s.state[statetable.StopsName].value
+			}
+		}
+		cutOffAmidWrites(c)
+		c.pass(20 * time.Second)
+		c.requireAlone(t, s2)
+		require.Contains(t, recorded, `"s3"`)
+	})
+}
+
 func TestClaimThatWasGivenUpDoesNotReturn(t *testing.T) {
 	t.Parallel()
 	suite.Extended(t)
