@@ -72,6 +72,21 @@ func TestReuseIsFoundWithoutSeeingTheRestart(t *testing.T) {
 	}
 }
 
+func TestHistoryThatAnOperatorRestoresIsNoReuse(t *testing.T) {
+	var r Reuse
+	w := newWorld()
+	tick(w)
+	logs(9)(w)
+	w.servers[0].ReadOnly, w.servers[2].SlavePos = topology.Yes, at(10)
+	w.change(2, func(l *topology.Replication) { l.IOErrno = 1236 })
+	r.Observe(w.servers, 0)
+	logs(16)(w) // replayed while the primary is read-only
+	r.Observe(w.servers, 0)
+	w.servers[0].ReadOnly = topology.No
+	r.Observe(w.servers, 0)
+	require.Empty(t, r.Differ())
+}
+
 // A mark would rule out the replica that has to replace the outdated primary.
 func TestReuseSparesTheSuccessorOfAnOutdatedPrimary(t *testing.T) {
 	for name, x := range map[string]struct {

@@ -150,7 +150,14 @@ func (p *perServer[T]) register(st *Store, prefix string, traits trait, use func
 	}})
 }
 
-func (p *perServer[T]) set(server string, v T) {
-	p.use(server, v, p.st.env.Clock.Now())
-	p.st.set(p.prefix+server, v)
+func (p *perServer[T]) set(server string, v T) { p.setAsOf(server, v, p.st.env.Clock.Now()) }
+
+// setAsOf changes a row, and gives it a time of the caller's choice.
+func (p *perServer[T]) setAsOf(server string, v T, at time.Duration) {
+	name := p.prefix + server
+	p.use(server, v, at)
+	p.st.set(name, v)
+	r := p.st.rows[name]
+	r.at = at
+	p.st.rows[name] = r
 }
