@@ -72,19 +72,23 @@ func TestReuseIsFoundWithoutSeeingTheRestart(t *testing.T) {
 	}
 }
 
+// The primary has the GTID again, and is read-only. Clients can have written it only if the primary was writable before.
 func TestHistoryThatAnOperatorRestoresIsNoReuse(t *testing.T) {
-	var r Reuse
-	w := newWorld()
-	tick(w)
-	logs(9)(w)
-	w.servers[0].ReadOnly, w.servers[2].SlavePos = topology.Yes, at(10)
-	w.change(2, func(l *topology.Replication) { l.IOErrno = 1236 })
-	r.Observe(w.servers, 0)
-	logs(16)(w) // replayed while the primary is read-only
-	r.Observe(w.servers, 0)
-	w.servers[0].ReadOnly = topology.No
-	r.Observe(w.servers, 0)
-	require.Empty(t, r.Differ())
+	for before, differ := range map[topology.Tri][]string{topology.Yes: nil, topology.No: {"s3"}} {
+		var r Reuse
+		w := newWorld()
+		tick(w)
+		logs(9)(w)
+		w.servers[0].ReadOnly, w.servers[2].SlavePos = before, at(10)
+		w.change(2, func(l *topology.Replication) { l.IOErrno = 1236 })
+		r.Observe(w.servers, 0)
+		logs(16)(w)
+		for _, readOnly := range []topology.Tri{topology.Yes, topology.Yes, topology.No} {
+			w.servers[0].ReadOnly = readOnly
+			r.Observe(w.servers, 0)
+		}
+		require.Equal(t, differ, r.Differ())
+	}
 }
 
 // A mark would rule out the replica that has to replace the outdated primary.
