@@ -52,7 +52,7 @@ func PlanReset(c Cluster, p operation.Policy, r Request) (Plan, error) {
 	}
 	for _, reason := range c.Facts().Unrivalled(i, c.Alone) {
 		if rival, listed := c.server(reason.Server); listed && !resettable(rival) { // its claim would outlast the reset
-			k.object(reason.UnlessRecovered(x.to.Name))
+			k.object(reason.UnlessRecovered(&x.to))
 		}
 	}
 	for _, s := range c.Servers {

@@ -72,7 +72,7 @@ func (f *failoverPlanner) refuseForRival() bool {
 	}
 	rivals := f.pl.facts().Unrivalled(partner, f.c.Alone)
 	if !rivals.OK() {
-		f.k.object(rivals[0].UnlessRecovered(f.c.Servers[partner].Name))
+		f.k.object(rivals[0].UnlessRecovered(&f.c.Servers[partner]))
 	}
 	return !rivals.OK()
 }

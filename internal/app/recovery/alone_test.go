@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -85,4 +86,9 @@ func TestServerThatWasAloneIsGivenUpOnlyByForce(t *testing.T) {
 	p, err := NewPlan(c, v, Request{Server: "s3", Force: true})
 	require.NoError(t, err)
 	require.Equal(t, []string{"the commits that s1 has confirmed alone"}, p.Losses)
+
+	v[2].Rebuilding = "its rebuild or flashback has not ended"
+	p, err = NewPlan(c, v, Request{Server: "s3", Force: true})
+	require.NoError(t, err)
+	require.Contains(t, strings.Join(p.Losses, "\n"), "which can be all of the data")
 }

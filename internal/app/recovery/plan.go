@@ -223,6 +223,9 @@ func (p *planner) checkTarget() {
 	for _, defect := range topology.Unfit(servers, topology.NewGraph(servers), former, p.sight.index(p.Server)) {
 		p.doubt("recover another server", "%s is not fit to be the primary: %s", p.Server, defect.Text)
 	}
+	if p.target.Rebuilding != "" {
+		p.Losses = append(p.Losses, "whatever the unfinished rebuild or flashback has deleted on "+p.Server+", which can be all of the data")
+	}
 }
 
 // checkChannels refuses a relay log that cannot simply be applied, and a source that still sends.

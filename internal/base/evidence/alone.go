@@ -114,10 +114,15 @@ func (f Scene) rival(name string, i int) Reason {
 }
 
 // UnlessRecovered turns a reason of Unrivalled into one that only lockstepctl recover overrides, for a server that no failover can promote.
-func (r Reason) UnlessRecovered(server string) Reason {
+func (r Reason) UnlessRecovered(s *topology.Server) Reason {
 	r.Overridable = false
-	r.Remedy = "bring " + r.Server + " back. If it is lost for good, go on without those commits: lockstepctl recover " +
-		human.ShellWord(server) + " --config FILE --force"
+	r.Remedy = "bring " + r.Server + " back. If it is lost for good, "
+	if s.Rebuilding != "" {
+		r.Remedy += "restore a backup (docs/special/point-in-time.md). Recover " + s.Name + " only if you have checked its data, " +
+			"which an unfinished rebuild or flashback may have deleted"
+	} else {
+		r.Remedy += "go on without those commits: lockstepctl recover " + human.ShellWord(s.Name) + " --config FILE --force"
+	}
 	return r
 }
 

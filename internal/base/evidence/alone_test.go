@@ -98,3 +98,13 @@ func TestAloneQuorumsIntersect(t *testing.T) {
 	}
 	require.NotZero(t, parted)
 }
+
+func TestUnfinishedCopyIsNotOfferedAsThePrimary(t *testing.T) {
+	var partner topology.Server
+	partner.Name = "s2"
+	rival := Reason{Code: CodeSuspended, Server: "s1"}
+	require.Contains(t, rival.UnlessRecovered(&partner).Remedy, "lockstepctl recover s2")
+	partner.Rebuilding = "its rebuild has not ended"
+	require.NotContains(t, rival.UnlessRecovered(&partner).Remedy, "lockstepctl recover")
+	require.Contains(t, rival.UnlessRecovered(&partner).Remedy, "backup")
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
@@ -42,12 +43,19 @@ func (h *Healer) AlignRemedies(faults []snapshot.Fault) {
 			faults[blocked].Remedy = "no other repair is possible before its waiting commits have ended (see not_read_only)"
 			faults[blocked].Cause = f.Code
 			f.Case = 0
+		case stuck && blocked >= 0 && mayBeConfirmed(faults[blocked].Cause):
+			f.Remedy, f.Case = "do not rebuild the server, because it may have the only copy of confirmed commits (see not_healed)", 0
 		case stuck && h.Env.Policy.AutoFlashback:
 			f.Remedy, f.Case = "wait for auto_flashback. Only if not_healed says that it cannot undo them, "+f.Remedy, 0
 		case f.Code == snapshot.CodeNotJoined && blocked < 0 && p != nil && p.due:
 			f.Remedy, f.Cause = "wait: Lockstep repairs the server, or reports why it cannot", "too_early"
 		}
 	}
+}
+
+// mayBeConfirmed reports whether a refusal protects transactions that a client may have seen committed.
+func mayBeConfirmed(code string) bool {
+	return code == evidence.CodeConfirmed || code == evidence.CodeModified
 }
 
 // remedy returns the manual steps, and the code whose offers complete them.

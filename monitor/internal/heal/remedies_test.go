@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -38,5 +39,19 @@ func TestOperatorWaitsOnlyForARepairThatIsDue(t *testing.T) {
 		h := Healer{patients: map[string]*patient{"s1": test.patient}}
 		h.AlignRemedies(faults)
 		require.Contains(t, faults[0].Remedy, test.want, name)
+	}
+}
+
+func TestServerWithConfirmedCommitsIsNotSentToARebuild(t *testing.T) {
+	t.Parallel()
+	const kill = "kill the server and rebuild it"
+	for refusal, killed := range map[string]bool{"confirmed": false, "modified": false, "not_reversible": true} {
+		steps, cause := remedy("s1", "", operation.Refusal{Code: refusal})
+		faults := []snapshot.Fault{
+			{Code: "not_read_only", Server: "s1", Remedy: kill, Case: report.StuckCommits},
+			{Code: codeNotHealed, Server: "s1", Remedy: steps, Cause: cause},
+		}
+		new(Healer).AlignRemedies(faults)
+		require.Equal(t, killed, faults[0].Remedy == kill, refusal)
 	}
 }
