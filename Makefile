@@ -36,11 +36,11 @@ programs: setup ## install the other programs that the tests use: MySQL, MariaDB
 test test-checks test-selected test-all demo: export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
 RUNNER = $(GO) run ./internal/test/suite/runner -go '$(GO)' $(if $(PARALLEL),-parallel $(PARALLEL)) $(if $(TESTTIMEOUT),-timeout $(TESTTIMEOUT))
-RUNNER += $(if $(FAILFAST),-failfast) $(if $(EXCEPT),-except $(EXCEPT))
+RUNNER += $(if $(FAILFAST),-failfast) $(addprefix -except ,$(EXCEPT))
 
 .PHONY: test
 test: setup ## run the core tests, including real failovers; needs only MariaDB; RACE=1 adds the race detector
-	$(RUNNER) -core $(if $(RACE),-race)
+	$(RUNNER) -core $(if $(RACE),-race) $(PACKAGES)
 
 # With -race, as in the gate's later stages, so that those find the packages compiled.
 .PHONY: test-checks
@@ -49,7 +49,7 @@ test-checks: ## run the quick tests of the manual, the Go API and the simulation
 
 .PHONY: test-selected
 test-selected: setup programs ## run the extended tests that CI requires of every change
-	$(RUNNER) -race -modules '$(MODULES)' -list internal/test/suite/selected.txt
+	LOCKSTEP_LATEST_RELEASE_ONLY=1 $(RUNNER) -race -modules '$(MODULES)' -list internal/test/suite/selected.txt
 
 .PHONY: test-all
 test-all: setup programs ## run all tests with the race detector; PACKAGES='integration monitor/...', RUN=Flashback or SHARD=1/4 runs a part

@@ -38,7 +38,7 @@ const (
 	pairWithWitness = "witness"
 )
 
-// TestLife is the long life of 'make life'. Without -events, it runs the short lives of CI.
+// TestLife is the long life of 'make life'. Without -events, it runs the short lives of the gate.
 func TestLife(t *testing.T) {
 	if *eventsFlag != "" {
 		require.Empty(t, os.Getenv("LOCKSTEP_IMAGE"), "a container cannot get its drop-in: name an installation directory")
@@ -51,11 +51,18 @@ func TestLife(t *testing.T) {
 		live(t, "", *layoutFlag, events)
 		return
 	}
+	liveOnBothFlavors(t, shortLife(*seedFlag, true))
+}
+
+func TestShortLivesOutsideTheGate(t *testing.T) { liveOnBothFlavors(t, shortLife(*seedFlag, false)) }
+
+func liveOnBothFlavors(t *testing.T, events []event) {
+	t.Helper()
 	for _, version := range []string{"11.8", testdb.MySQL} {
 		t.Run(version, func(t *testing.T) {
 			testdb.NeedVersion(t, version)
 			t.Parallel()
-			live(t, version, "", shortLife(*seedFlag))
+			live(t, version, "", events)
 		})
 	}
 }

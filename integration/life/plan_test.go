@@ -23,7 +23,9 @@ type event struct {
 	leaderless bool
 	// myISAM gives the shop a MyISAM table, with a writer, for the time of the event.
 	myISAM bool
-	// long events are left out of the short lives of CI.
+	// gate events make up the short lives that every change has to pass.
+	gate bool
+	// long events are left out of all short lives.
 	long bool
 }
 
@@ -32,24 +34,24 @@ var creation = event{name: "create", run: (*life).create, calm: true, leaderless
 
 // round has every event. A life is a series of rounds, each in another order.
 var round = []event{
-	{name: "crash", run: (*life).crash},
-	{name: "freeze", run: (*life).freeze},
+	{name: "crash", run: (*life).crash, gate: true},
+	{name: "freeze", run: (*life).freeze, gate: true},
 	{name: "shutdown", run: (*life).shutDown, myISAM: true},
-	{name: "host-loss", run: (*life).loseHost},
-	{name: "power-failure", run: (*life).losePower, leaderless: true},
+	{name: "host-loss", run: (*life).loseHost, gate: true},
+	{name: "power-failure", run: (*life).losePower, leaderless: true, gate: true},
 	{name: "reinstall", run: (*life).reinstall},
-	{name: "replace", run: (*life).replace},
-	{name: "switchover", run: (*life).switchOverSlowly, quiet: true, myISAM: true},
+	{name: "replace", run: (*life).replace, gate: true},
+	{name: "switchover", run: (*life).switchOverSlowly, quiet: true, myISAM: true, gate: true},
 	{name: "by-hand", run: (*life).switchOverByHand},
-	{name: "rolling", run: (*life).roll, quiet: true, myISAM: true},
+	{name: "rolling", run: (*life).roll, quiet: true, myISAM: true, gate: true},
 	{name: "maintenance", run: (*life).maintain, quiet: true, myISAM: true},
-	{name: "rebuild", run: (*life).rebuild, quiet: true},
+	{name: "rebuild", run: (*life).rebuild, quiet: true, gate: true},
 	{name: "grow", run: (*life).grow, calm: true, quiet: true},
 	{name: "shrink", run: (*life).shrink, calm: true, quiet: true},
 	{name: "password", run: (*life).changePasswords, calm: true, quiet: true},
 	{name: "restart", run: (*life).restartAll, leaderless: true, myISAM: true},
 	{name: "backup", run: (*life).backUp},
-	{name: "reboot", run: (*life).rebootPrimary, quiet: true, myISAM: true},
+	{name: "reboot", run: (*life).rebootPrimary, quiet: true, myISAM: true, gate: true},
 	{name: "daemon-restart", run: (*life).restartDaemons, calm: true, quiet: true},
 	{name: "reboot-replica", run: (*life).rebootReplica, quiet: true, myISAM: true, long: true},
 	{name: "reboot-all", run: (*life).rebootAll, leaderless: true, calm: true, myISAM: true, long: true},
@@ -93,9 +95,9 @@ func mostlyPair(events []event) (moved []event) {
 	return moved
 }
 
-// shortLife is the first round of a seed without the long events.
-func shortLife(seed uint64) []event {
-	return slices.DeleteFunc(plan(len(round), seed), func(e event) bool { return e.long })
+// shortLife is the first round of a seed without the long events, and with either the gate's events or the others.
+func shortLife(seed uint64, gate bool) []event {
+	return slices.DeleteFunc(plan(len(round), seed), func(e event) bool { return e.long || e.gate != gate })
 }
 
 func shuffled[T any](random *rand.Rand, items []T) []T {
@@ -129,7 +131,8 @@ func TestPlan(t *testing.T) {
 			require.Less(t, slices.Index(part, "grow"), slices.Index(part, "shrink"))
 		}
 	}
-	require.Contains(t, namesOf(shortLife(1)), "reboot")
+	require.Contains(t, namesOf(shortLife(1, true)), "reboot")
+	require.Subset(t, namesOf(shortLife(1, false)), []string{"grow", "shrink"})
 	require.Contains(t, strings.Join(namesOf(mostlyPair(plan(len(round), 1))), ","), "grow,shrink")
 	events, err := parsePlan("rebuild,crash,crash", 1)
 	require.NoError(t, err)

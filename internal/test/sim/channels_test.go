@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -74,6 +75,7 @@ func (s *server) pointAt(from *server) {
 }
 
 func TestPrimaryWithADeadChannelToItsPredecessor(t *testing.T) {
+	suite.Extended(t)
 	for name, meanwhile := range map[string]func(*testing.T, *cluster){
 		"the same monitor": func(*testing.T, *cluster) {},
 		"new monitors":     func(_ *testing.T, c *cluster) { c.replaceMonitors() },

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -23,6 +24,7 @@ func withoutSecond(t *testing.T, seed uint64) *cluster {
 }
 
 func TestHandoverKeepsThePrimaryAdvertised(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for seed := uint64(1); seed <= steadyRuns; seed++ {
 		c := withoutSecond(t, seed)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -53,6 +54,7 @@ func TestBusyPrimaryStays(t *testing.T) {
 
 // Each failure strikes once as the commit begins, and at several instants after the commit has made progress.
 func TestProgressEarnsNoTime(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	const probeTakes = 3 * time.Second
 	hang := func(c *cluster, p *server) { p.hang(c.w.now + time.Hour) }

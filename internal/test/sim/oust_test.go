@@ -58,6 +58,7 @@ func (c *cluster) replacedWithoutLoss(t *testing.T, writes []*write) {
 }
 
 func TestForceReplacesAPrimaryThatDoesNotServe(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for _, flavor := range []string{"MariaDB", "MySQL"} {
 		for obstacle := range obstacles {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/app/recovery"
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // TestLostAddressLeadsToTheNewPrimary moves the name or the floating address of the old primary to the survivor.
@@ -127,6 +128,7 @@ func TestRecoverOneSiteWithCrossSiteSemiSync(t *testing.T) {
 
 // TestInterruptedRecoveryOfTwoNeighbors also interrupts the statements that enlist the replica.
 func TestInterruptedRecoveryOfTwoNeighbors(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for batches, ended := 0, false; !ended; batches++ {
 		c := threeSites(t, func(o *Options) { o.Members, o.WriteEvery = true, 24*time.Hour })

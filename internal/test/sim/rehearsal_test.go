@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -180,6 +181,7 @@ func TestReopenedPrimaryEndsARehearsal(t *testing.T) {
 }
 
 func TestCopyOutlastsThePrimary(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for decision, decide := range map[string]func(*testing.T, *cluster) *server{
 		"confirmed": func(t *testing.T, c *cluster) *server {
@@ -250,6 +252,7 @@ func TestConfirmationLosesNothingSilently(t *testing.T) {
 }
 
 func TestConfirmationOutlivesItsMonitor(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	for statements := range 10 {
 		onBothFlavors(t, fmt.Sprint("after statement ", statements), func(t *testing.T, c *cluster) {

@@ -7,9 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/lockconn"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 func TestStalledStorageIsRevoked(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	const delay = 3 * time.Second
 	for seed := uint64(1); seed <= 20; seed++ {

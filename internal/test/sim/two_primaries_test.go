@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
@@ -52,6 +53,7 @@ func forTwoPrimaries(t *testing.T, test func(*testing.T, *cluster, *write)) {
 }
 
 func TestReplicaOfAFormerPrimaryDoesNotSupersedeTheSuccessor(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	forTwoPrimaries(t, func(t *testing.T, c *cluster, _ *write) {
 		require.Contains(t, c.ask(switchoverTo("s3")), "s2, which was the primary last")
@@ -75,6 +77,7 @@ func TestReadinessForeseesThatTheSuccessorIsNotSuperseded(t *testing.T) {
 
 // The procedures are those of docs/runbooks/errant.md.
 func TestOperatorKeepsTheSuccessor(t *testing.T) {
+	suite.Extended(t)
 	t.Parallel()
 	forTwoPrimaries(t, func(t *testing.T, c *cluster, w *write) {
 		s1, s2, s3 := c.servers[0], c.servers[1], c.servers[2]

@@ -195,4 +195,8 @@ func TestListAndItsExceptionCoverEveryTestOnce(t *testing.T) {
 	}
 	require.Equal(t, all, names(later, "unlisted"))
 	require.Empty(t, later.dirs)
+
+	require.NoError(t, os.WriteFile(file, []byte("some TestAB"), 0o600))
+	require.NoError(t, later.readDone(file))
+	require.Empty(t, append(names(later, "some"), names(later, "whole")...), "both lists count")
 }

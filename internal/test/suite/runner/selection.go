@@ -44,12 +44,17 @@ func (s *selection) readList(file string) error {
 	return nil
 }
 
-// readDone leaves out the tests of a file like that of readList.
+// readDone leaves out the tests of a file like that of readList, besides those of earlier files.
 func (s *selection) readDone(file string) error {
 	var done selection
-	err := done.readList(file)
+	if err := done.readList(file); err != nil {
+		return err
+	}
+	for dir, names := range s.done {
+		done.tests[dir] = append(done.tests[dir], names...)
+	}
 	s.done = done.tests
-	return err
+	return nil
 }
 
 func (s *selection) parseShard(text string) error {
