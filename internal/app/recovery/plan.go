@@ -224,7 +224,7 @@ func (p *planner) checkTarget() {
 		p.doubt("recover another server", "%s is not fit to be the primary: %s", p.Server, defect.Text)
 	}
 	if p.target.Rebuilding != "" {
-		p.Losses = append(p.Losses, "whatever the unfinished rebuild or flashback has deleted on "+p.Server+", which can be all of the data")
+		p.Losses = append(p.Losses, "what the unfinished rebuild or flashback has deleted on "+p.Server+", which can be all of the data")
 	}
 }
 
