@@ -112,6 +112,9 @@ func release(in *Input, primary int, row sqlrows.Row) []Fix {
 func acknowledgerWith(in *Input, primary int, position gtid.Position) string {
 	for _, i := range topology.Acknowledgers(in.Servers, in.Graph, primary) {
 		sv, link := &in.Servers[i], topology.LinkTo(in.Servers, in.Graph, primary, i)
+		if !sv.SemiSync.ReplicaOn {
+			continue // its status is read less often, and can date from the connection before its dismissal
+		}
 		lacks := func(id gtid.GTID) bool {
 			got, _ := link.Received.Get(id.Domain)
 			return got != id
