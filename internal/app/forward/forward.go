@@ -127,6 +127,7 @@ func (f *Forwarder) update(view func() monitor.View) {
 		t := target{Write, s.Address}
 		if to, ok := next.targets[t]; ok {
 			to.replication = v.ReplicationOf(s, wall, old.targets[t].replication)
+			to.probedAt = wall.Add(-millis(s.ProbeAgeMS))
 			if to.leaving == switchover {
 				to.patience = f.settings.Load().patience()
 			}

@@ -177,10 +177,13 @@ func (s *session) admitReply(chunk []byte) hold {
 	if g != nil {
 		needs = g.checkFor(&s.timer, now, len(chunk))
 	}
-	if needs == noCheck && (!mayEnd || !s.hurried(now)) && s.leased(s.f.current.Load(), now, false) {
+	if needs == noCheck && s.runChecked() && (!mayEnd || !s.hurried(now)) && s.leased(s.f.current.Load(), now, false) {
 		return nil
 	}
 	return func(ctx context.Context) bool {
+		if !s.awaitRunCheck(ctx) {
+			return false
+		}
 		if needs != noCheck && !s.awaitGate(ctx, needs) {
 			return false
 		}

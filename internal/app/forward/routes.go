@@ -44,8 +44,9 @@ type route struct {
 	// leaving is why the view wants the connections closed. A switchover has wanted that since heldSince.
 	leaving   reason
 	heldSince time.Duration
-	// patience and replication are set on the write port.
+	// These are set on the write port. probedAt is when the last answered probe was sent.
 	patience    time.Duration
+	probedAt    time.Time
 	replication *commits.Replication
 }
 

@@ -63,6 +63,9 @@ type session struct {
 	encrypted bool
 	// tlsReads counts down the client's part of a TLS handshake. Only the stream of requests uses it.
 	tlsReads int
+	// uncheckedSince is the time of the greeting while a restart of the server is not ruled out; see restart.go.
+	// After the greeting, only the stream of replies uses it.
+	uncheckedSince time.Time
 }
 
 // run returns once it has dialed a server. The later steps need a goroutine only if they have to wait; see exchange.go.
@@ -215,6 +218,7 @@ func (s *session) greet(greeting packet) {
 		s.leaveLobby()
 		s.f.leaveSoon(s.link, s.host)
 	})
+	s.beginRunCheck()
 	send(s.client, greeting, func(error) { s.expectResponse() }) // the reader notices a broken connection
 }
 

@@ -9,6 +9,9 @@ import (
 // ReadGap is the least time between two queries for a reply that is waiting.
 const ReadGap = 10 * time.Millisecond
 
+// MinRestart is less than any server needs from its end to its first greeting.
+const MinRestart = 100 * time.Millisecond
+
 var errVoid = errors.New("the primary has stopped or restarted, refused the monitor's account or turned semi-sync off")
 
 // Overdue is the error of a reply that has waited in vain.
@@ -60,4 +63,15 @@ func (v *Verdict) Judge(arrived time.Time) (safe bool, _ error) {
 		return false, errVoid
 	}
 	return arrived.Before(v.safeUntil) || !v.Active, nil
+}
+
+// Covers reports whether the server has been queried too recently to have restarted before a greeting. A refusal counts,
+// so that a problem with the monitor's account does not delay every client.
+func (v *Verdict) Covers(greeted time.Time) bool {
+	return greeted.Sub(v.ReadAt) < MinRestart || greeted.Sub(v.RefusedAt) < MinRestart
+}
+
+// SameRun reports whether a server is known not to have restarted between a probe and a greeting.
+func (v *Verdict) SameRun(probed, greeted time.Time) bool {
+	return greeted.Sub(probed) < MinRestart || v.Covers(greeted) && probed.After(v.voidUntil)
 }

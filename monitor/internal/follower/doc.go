@@ -19,6 +19,9 @@
 // kinds also ends i + t/2 after the last probe that showed the primary lock. A monitor that can release that lock, as after a
 // failure of the storage or a move by hand, therefore waits no longer than that.
 //
+// The successor of a primary that has stopped does not wait, because the connections to that server are closed. A holder must
+// therefore check that a new connection has not reached the server after a restart. The write port and the router do so.
+//
 // With majority_of_running, servers that are read-only or refuse connections only extend a lease that has not lapsed for long,
 // unless they show the pledge. A successor could otherwise have confirmed writes and stopped again.
 //
