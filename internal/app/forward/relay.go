@@ -181,10 +181,10 @@ func (s *session) admitReply(chunk []byte) hold {
 		return nil
 	}
 	return func(ctx context.Context) bool {
-		if !s.awaitRunCheck(ctx) {
+		if needs != noCheck && !s.awaitGate(ctx, needs) { // first, because the gate takes the present for the reply's arrival
 			return false
 		}
-		if needs != noCheck && !s.awaitGate(ctx, needs) {
+		if !s.awaitRunCheck(ctx) {
 			return false
 		}
 		if now := s.f.now(); mayEnd && s.hurried(now) {

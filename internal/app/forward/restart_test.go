@@ -86,3 +86,25 @@ func TestNewConnectionsShareAQuery(t *testing.T) {
 		p.set(func() { require.LessOrEqual(t, p.reads, 15) })
 	})
 }
+
+func TestFirstReplyDoesNotOutliveARestart(t *testing.T) {
+	afterProbe(t, func(_ *testing.T, p *primary) {
+		p.set(func() { p.err = commits.ErrStopping })
+		c := p.connect().ask(commits.SlowReply)
+		time.AfterFunc(commits.SlowReply, func() { p.set(func() { p.err, p.commits.Uptime = nil, 0 }) })
+		_, arrived := c.reply(11)
+		require.False(t, arrived, "the server remains the primary, but recovery may have removed the commit")
+	})
+}
+
+func TestSecondRestartWithTheSameUptime(t *testing.T) {
+	var l commits.Ledger
+	began := time.Now()
+	greeted := began.Add(3 * time.Second)
+	for _, at := range []time.Time{began, greeted} {
+		l.Record(commits.Status{Lossless: true, Uptime: 2}, at, at)
+	}
+	v := l.Settle(&commits.Replication{})
+	require.False(t, v.SameRun(began.Add(time.Second/4), greeted))
+	require.True(t, v.SameRun(greeted.Add(-time.Second/2), greeted))
+}

@@ -26,6 +26,8 @@ type Ledger struct {
 
 	// Replies that arrived before safeUntil may be passed on, unless they arrived before voidUntil.
 	safeUntil, voidUntil time.Time
+	// startedBy is the latest time at which the server can have started, by the last reading.
+	startedBy time.Time
 	// stalled is true while commits wait or are killed, and none is acknowledged.
 	stalled bool
 	// stopping is true from the first sign of a shutdown until the server answers again. No reply can be checked meanwhile.
@@ -52,13 +54,15 @@ type Ledger struct {
 func (l *Ledger) Record(c Status, sent, answered time.Time) {
 	before := l.last
 	uptime := time.Duration(min(c.Uptime, math.MaxInt32)) * time.Second
+	started := answered.Add(-max(uptime-time.Second, 0))
 	if c.Uptime < before.Uptime || uptime+time.Second < sent.Sub(before.at) {
 		// The server has started since the last reading. Recovery may have removed what earlier replies confirm.
 		*l, before = Ledger{Path: l.Path, voidUntil: l.voidUntil}, reading{}
-		if started := answered.Add(-max(uptime-time.Second, 0)); started.After(l.voidUntil) {
+		if started.After(l.voidUntil) {
 			l.voidUntil = started
 		}
 	}
+	l.startedBy = started
 	// A shutdown or a lack of memory causes a fallback that nobody has asked for. Its commits are counted like killed ones.
 	c.Lossless = c.Lossless && (!c.FellBack || before.Lossless)
 	c = l.recount(c, before.Status)

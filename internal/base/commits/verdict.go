@@ -37,7 +37,7 @@ type Verdict struct {
 	ReadAt, RefusedAt time.Time
 	Path              Path
 
-	safeUntil, voidUntil time.Time
+	safeUntil, voidUntil, startedBy time.Time
 }
 
 // Settle takes in what the replicas have, and returns the verdict.
@@ -48,7 +48,8 @@ func (l *Ledger) Settle(r *Replication) Verdict {
 		Stalled: l.stalled || l.stopping || l.last.Alone && !l.refused,
 		Calm:    !l.refused && l.doubt == nil && l.last.Waiting == 0, OldDoubt: l.doubt != nil && l.troubleSince.IsZero(),
 		Waiting: l.last.Waiting > 0, Refused: l.refused, Alone: l.refused && r.Alone,
-		ReadAt: l.last.at, RefusedAt: l.refusedAt, Path: l.Path, safeUntil: l.safeUntil, voidUntil: l.voidUntil,
+		ReadAt: l.last.at, RefusedAt: l.refusedAt, Path: l.Path,
+		safeUntil: l.safeUntil, voidUntil: l.voidUntil, startedBy: l.startedBy,
 	}
 }
 
@@ -73,5 +74,6 @@ func (v *Verdict) Covers(greeted time.Time) bool {
 
 // SameRun reports whether a server is known not to have restarted between a probe and a greeting.
 func (v *Verdict) SameRun(probed, greeted time.Time) bool {
-	return greeted.Sub(probed) < MinRestart || v.Covers(greeted) && probed.After(v.voidUntil)
+	ranSinceProbe := probed.After(v.startedBy) && probed.After(v.voidUntil)
+	return greeted.Sub(probed) < MinRestart || v.Covers(greeted) && ranSinceProbe
 }
