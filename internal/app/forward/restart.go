@@ -34,19 +34,27 @@ func (s *session) checkRun(current *snapshot, v *verdict) bool {
 	return false
 }
 
-// awaitRunCheck needs no time limit: the next probe passes the check, and without a probe the lease ends.
+// awaitRunCheck reports whether the first reply may be passed on. The next probe normally ends the wait at the latest.
 func (s *session) awaitRunCheck(ctx context.Context) bool {
-	for !s.uncheckedSince.IsZero() {
+	if s.uncheckedSince.IsZero() {
+		return true
+	}
+	timeout := time.After(max(s.settings.Hold, s.settings.Timeout))
+	for {
 		current, v := s.f.current.Load(), s.link.gate.verdict.Load()
 		if s.checkRun(current, v) {
-			break
+			return true
 		}
 		select {
 		case <-current.replaced:
 		case <-v.replaced:
 		case <-ctx.Done():
 			return false
+		case <-timeout:
+			s.stats.cut.Add(1)
+			s.f.fullLog.Warn().Str("event", "reply_withheld").Stringer("client", s.client.RemoteAddr()).
+				Msg("the connection was closed because no probe has ruled out a restart of the primary; see 'lockstepctl explain'")
+			return false
 		}
 	}
-	return true
 }

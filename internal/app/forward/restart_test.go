@@ -49,7 +49,7 @@ func TestNewConnectionWaitsAtMostForTheNextProbe(t *testing.T) {
 	}{
 		"the query is answered":          {func(*primary) {}, time.Nanosecond},
 		"the query fails":                {func(p *primary) { p.err = io.EOF }, nextProbe},
-		"the query is refused":           {func(p *primary) { p.err = commits.ErrRefused }, nextProbe},
+		"the query is refused":           {func(p *primary) { p.err = commits.ErrRefused }, time.Nanosecond},
 		"the server remains the primary": {func(p *primary) { p.commits.Uptime = 0 }, nextProbe},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,15 +61,21 @@ func TestNewConnectionWaitsAtMostForTheNextProbe(t *testing.T) {
 	}
 }
 
-func TestLastingRefusalDelaysNoNewConnection(t *testing.T) {
+// A monitor that cannot parse the primary's status renews the lease without a newer probe.
+func TestNewConnectionWithoutNewerProbes(t *testing.T) {
 	afterProbe(t, func(_ *testing.T, p *primary) {
-		p.set(func() { p.err = commits.ErrRefused })
-		p.connect()
-		time.Sleep(time.Second)
-		for range 90 {
-			p.connect().ask(time.Millisecond).passesWithin(commits.ReadGap)
-			time.Sleep(17 * time.Millisecond)
+		probed := time.Now()
+		p.set(func() {
+			p.changes = append(p.changes, func(v *monitor.View) { v.Servers[0].ProbeAgeMS = time.Since(probed).Milliseconds() })
+		})
+		for _, err := range []error{commits.ErrRefused, nil} {
+			p.set(func() { p.err = err })
+			time.Sleep(time.Second)
+			p.connect().ask(time.Millisecond).passesWithin(commits.SlowReply)
 		}
+		p.set(func() { p.err = io.EOF })
+		time.Sleep(2 * time.Second)
+		p.connect().ask(time.Millisecond).closedAfter(15 * time.Second)
 	})
 }
 

@@ -74,6 +74,5 @@ func (v *Verdict) Covers(greeted time.Time) bool {
 
 // SameRun reports whether a server is known not to have restarted between a probe and a greeting.
 func (v *Verdict) SameRun(probed, greeted time.Time) bool {
-	ranSinceProbe := probed.After(v.startedBy) && probed.After(v.voidUntil)
-	return greeted.Sub(probed) < MinRestart || v.Covers(greeted) && ranSinceProbe
+	return greeted.Sub(probed) < MinRestart || v.Covers(greeted) && probed.After(v.startedBy)
 }
