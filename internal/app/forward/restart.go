@@ -53,7 +53,7 @@ func (s *session) awaitRunCheck(ctx context.Context) bool {
 		case <-timeout:
 			s.stats.cut.Add(1)
 			s.f.fullLog.Warn().Str("event", "reply_withheld").Stringer("client", s.client.RemoteAddr()).
-				Msg("the connection was closed because no probe has ruled out a restart of the primary; see 'lockstepctl explain'")
+				Msg("the connection was closed because no probe has ruled out a restart of the primary. " + seeExplain)
 			return false
 		}
 	}
