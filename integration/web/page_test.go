@@ -262,6 +262,8 @@ func TestPagePollsAndFailsClosed(t *testing.T) {
 	h := serve([]*fake{f})
 	w := visit(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
+		case strings.HasSuffix(r.URL.Path, "/icon.svg"): // Chromium fetches the tab's icon at a time of its own choosing
+			h.ServeHTTP(w, r)
 		case broken.Load():
 			w.WriteHeader(http.StatusBadGateway)
 		case frozen.Load():
