@@ -51,6 +51,8 @@ test-checks: ## run the quick tests of the manual, the Go API and the simulation
 test-selected: setup programs ## run the extended tests that CI requires of every change
 	LOCKSTEP_LATEST_RELEASE_ONLY=1 $(RUNNER) -race -modules '$(MODULES)' -list internal/test/suite/selected.txt
 
+# On two cores, the simulation's package takes more than the runner's 30 minutes.
+test-all: TESTTIMEOUT ?= 90m
 .PHONY: test-all
 test-all: setup programs ## run all tests with the race detector; PACKAGES='integration monitor/...', RUN=Flashback or SHARD=1/4 runs a part
 	$(RUNNER) -race -modules '$(MODULES)' $(if $(RUN),-run '$(value RUN)') $(if $(SHARD),-shard $(SHARD)) $(PACKAGES)
