@@ -23,7 +23,7 @@ const (
 	Mixed
 )
 
-// PurposeTables are the tables of PurposesQuery that a monitor on MySQL can read only with the grants for a flashback.
+// PurposeTables are the tables of PurposesQuery that the account of an earlier release may be unable to read on MySQL.
 const PurposeTables = "mysql.db and mysql.tables_priv"
 
 // PurposesQuery reads the grant tables, which unlike information_schema show roles, and fail instead of hiding rows.
