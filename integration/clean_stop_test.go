@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/election"
 	advice "github.com/lockstep-ha/lockstep/internal/app/check"
+	"github.com/lockstep-ha/lockstep/internal/app/config"
 	"github.com/lockstep-ha/lockstep/internal/app/onboard/prepare"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -57,7 +58,9 @@ func TestPrepareAndCheckPrintTheConversionOfMyISAMTables(t *testing.T) {
 	for i := range 10 {
 		c.Primary().MustExec(t, fmt.Sprintf("CREATE TABLE app.t%d (id INT NOT NULL) ENGINE=CSV", i))
 	}
-	cfg := initConfig(t, configOf(c).Servers)
+	written := configOf(c)
+	cfg := initConfig(t, written.Servers)
+	cfg.ID, cfg.Key = written.ClusterID, config.Secret(written.ClusterKey) // prepare refuses the servers of another cluster
 	statements := func() (found []string) {
 		require.NoError(t, c.WaitSync(t.Context()))
 		warnings, notes, err := advice.Advise(t.Context(), cfg, monitor.View{}, time.Minute)

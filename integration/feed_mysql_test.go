@@ -40,6 +40,7 @@ const untilUndone = time.Hour
 func mysqlFeeds(t *testing.T, kind operation.Kind, fed []int, blocked time.Duration, beforeMove ...string) {
 	t.Helper()
 	c := mysqlCluster(t, 3)
+	showWriters(t, c)
 	outside := testdb.New(t, testdb.Options{Name: "outside", Version: testdb.MySQL, ServerID: 900, ExtraArgs: testdb.SemiSyncArgs(testdb.MySQL)})
 	outside.MustExec(t, "CREATE DATABASE fed", "CREATE TABLE fed.t (id INT PRIMARY KEY)",
 		"CREATE TABLE fed.locked (id INT PRIMARY KEY)", "INSERT INTO fed.locked VALUES (1)")

@@ -27,6 +27,13 @@ func mysqlClusterWith(t testing.TB, n int, args ...string) *testdb.Cluster {
 	return c
 }
 
+// showWriters gives the monitor's account the privileges with which a switchover finds the connections of applications.
+func showWriters(t testing.TB, c *testdb.Cluster) {
+	t.Helper()
+	c.Primary().MustExec(t, "GRANT SELECT ON mysql.db TO monitor", "GRANT SELECT ON mysql.tables_priv TO monitor")
+	require.NoError(t, c.WaitSync(t.Context()))
+}
+
 // eventOn is the status of the event app.daily on a server.
 func eventOn(t *testing.T, s *testdb.Server) string {
 	t.Helper()
@@ -38,6 +45,7 @@ func eventOn(t *testing.T, s *testdb.Server) string {
 func TestMySQLCluster(t *testing.T) {
 	t.Parallel()
 	c := mysqlCluster(t, 3) // on a busy machine, starting the 16 appliers of a prepared server stalls the probes
+	showWriters(t, c)
 	c.Primary().MustExec(t, "CREATE DEFINER=app@'%' EVENT app.daily"+later+"DO 1")
 	require.NoError(t, c.WaitSync(t.Context()))
 	change := func(cfg *monitor.Config) { slower(cfg); cfg.Policy.FailoverBlock = -1 }

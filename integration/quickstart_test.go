@@ -167,6 +167,7 @@ func sixSteps(u *tutorial, busy bool) {
 	t.Log(u.run("PATH=$PWD/fake:$PATH " + strings.Replace(printed[3], " -- ", " --yes -- ", 1) + " 2>&1"))
 
 	require.Regexp(t, `Changes made: 0\. Changes pending: 0\. Restarts pending: 0\.\n\n`+
+		`Note: Replication is not encrypted, because no server offers TLS\..*\n`+
 		`Note: Jobs on replicas need LOCAL.*\nNote: A switchover can interrupt a schema migration.*\nThe servers are prepared\. Verify`,
 		u.run(commands[2]+typed))
 	require.NotContains(t, u.run("lockstepctl check --config lockstep.toml"), "read_only=1")

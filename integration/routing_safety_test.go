@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-ha/lockstep/locks"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/api"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -42,7 +43,9 @@ func viewOf(c *testdb.Cluster, primary string, valid time.Duration) routing.View
 // and it is writable.
 func TestRoutingFrozenView(t *testing.T) {
 	t.Parallel()
-	c, m, r := routed(t)
+	c := prepared(t, 3)
+	kept := policy(func(p *operation.Policy) { p.KeepConnections = []string{testdb.AppUser} }) // or the switchover kills conn
+	c, m, r := routedOver(t, c, configOf(c, kept))
 	old := router(t, frozen{viewOf(c, "s1", time.Hour)})
 	_, err := old.Primary().ExecContext(t.Context(), "INSERT INTO orders VALUES (1, 1, 1)")
 	require.NoError(t, err, "as long as s1 has the lock")
