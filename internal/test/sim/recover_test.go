@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -178,6 +179,10 @@ func TestRecoverLastSurvivor(t *testing.T) {
 			if err == nil {
 				require.Greater(t, batches, 5)
 				c.serves(t, c.servers[2], w)
+				var record statetable.SemiSync
+				require.NoError(t, json.Unmarshal([]byte(c.servers[2].state[statetable.SemiSyncName].value), &record))
+				require.False(t, record.On, "a monitor of an earlier release would turn semi-sync on, and block all commits")
+				require.True(t, record.Suspended)
 				return
 			}
 			require.ErrorIs(t, err, errInterrupted)
