@@ -8,12 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 func TestDiscardedTransactionsGetOneMail(t *testing.T) {
+	suite.Extended(t)
 	const file = "/salvage/a.binlog"
 	host, err := os.Hostname()
 	require.NoError(t, err)

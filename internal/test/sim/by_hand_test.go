@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -90,6 +91,7 @@ func TestManualReadOnlyStaysUntilResume(t *testing.T) {
 
 func TestWhatEndsAManualReadOnly(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for name, x := range map[string]struct {
 		happens func(c *cluster)
 		writes  bool
@@ -202,6 +204,7 @@ func TestOwnLateReadOnlyIsUndone(t *testing.T) {
 
 func TestSwitchoverByHandIsAdopted(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	type step func(*testing.T, *cluster)
 	var (
 		stop   step = func(t *testing.T, c *cluster) { c.servers[1].types(t, stopByHand) }
@@ -321,6 +324,7 @@ func TestPrimaryFailsInASwitchoverByHand(t *testing.T) {
 
 func TestReplicaStoppedByHandStaysUntilRejoin(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for name, meet := range takeovers {
 		for _, sql := range []string{detachByHand, stopByHand + " IO_THREAD"} {
 			onBothFlavors(t, name+"/"+sql, func(t *testing.T, c *cluster) {

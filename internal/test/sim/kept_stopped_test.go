@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 )
 
 func TestStoppedReplicaThatMissesAMoveStaysStopped(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	inMaintenance := func(c *cluster, to string) {
 		for _, cmd := range []monitor.Command{
 			{Action: monitor.ActMaintenance, Server: "s3", Value: "on"}, switchoverTo(to), {Action: monitor.ActMaintenance, Server: "s3"},

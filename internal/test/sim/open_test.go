@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 )
 
 // incidental matches what any change of timing can alter in a violation: times, counts, GTIDs and the names of monitors.
@@ -19,6 +21,7 @@ func essence(violation string) string { return incidental.ReplaceAllString(viola
 // no longer does, move its script up into testdata.
 func TestOpenFailures(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	files, err := filepath.Glob("testdata/open/*.json")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
@@ -135,6 +136,7 @@ func (c *cluster) followRemedy(t *testing.T, d monitor.Diagnosis) {
 
 func TestFirstRemedyEndsTheOutage(t *testing.T) {
 	t.Parallel()
+	suite.Extended(t)
 	for name, outage := range commonOutages {
 		for _, flavor := range []string{"MariaDB", "MySQL"} {
 			t.Run(name+" on "+flavor, func(t *testing.T) {

@@ -54,6 +54,7 @@ func run() error {
 	if r.parallel < 1 {
 		return errors.New("PARALLEL must be 1 or more")
 	}
+	r.listed = chosen.tests != nil
 	if r.core {
 		chosen.tests = map[string][]string{"integration": suite.CoreIntegration}
 	}

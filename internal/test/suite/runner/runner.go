@@ -15,6 +15,7 @@ import (
 type runner struct {
 	goTool     string
 	core, race bool
+	listed     bool // a list names the tests
 	failFast   bool
 	parallel   int
 	timeout    time.Duration
@@ -33,8 +34,8 @@ func (r *runner) printf(format string, args ...any) {
 
 // runAll runs the packages' tests, then the tests that they have deferred, and then the repeats.
 func (r *runner) runAll(ctx context.Context, packages []job) error {
-	atOnce := 1 // extended tests can occupy every core for minutes
-	if r.core {
+	atOnce := 1 // extended tests can occupy every core for minutes, but the gate's lists have only short ones
+	if r.core || r.listed {
 		atOnce = runtime.GOMAXPROCS(0)
 	}
 	results, err := r.runJobs(ctx, "packages", packages, atOnce)
