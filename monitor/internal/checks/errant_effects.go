@@ -16,8 +16,9 @@ import (
 // This file says what errant transactions did. Nothing of a statement is kept but the name that directly follows its verb.
 
 const (
-	maxListed  = 3
-	identifier = "(`(?:[^`]|``)+`|[\\w$\\x{80}-\\x{10FFFF}]+)"
+	maxListed = 3
+	// identifier turns case folding off, because folding its range would delay the start of every program.
+	identifier = "(`(?:[^`]|``)+`|(?-i:[\\w$\\x{80}-\\x{10FFFF}])+)"
 	// statementStart takes the default database, and skips plain comments and settings.
 	statementStart = "(?is)^(?:use " + identifier + `; )?(?:\s|/\*[^!M](?:[^*]|\*+[^*/])*\*+/)*` +
 		`(?:SET\s+STATEMENT\s[\w\s=,.]+?\sFOR\s+)?`
