@@ -64,6 +64,7 @@ func TestWhatErrantTransactionsDid(t *testing.T) {
 		"Query|DROP TABLE IF EXISTS `a`.`t`":                                   "have statements on a.t",
 		"Query|SET STATEMENT gtid_domain_id=9 FOR CREATE TABLE a.t (v INT)":    "have statements on a.t",
 		"Query|CREATE INDEX i ON a.t (v)":                                      "have statements on a.t",
+		"Query|truncate Äpp.Größe":                                             `changed rows of "Äpp.Größe"`,
 		"Query|CREATE TEMPORARY TABLE t (v INT)\nQuery|INSERT t VALUES (1)":    "have statements on t",
 
 		"Execute_load_query|use `app`; LOAD DATA LOCAL INFILE 'into table secret' IGNORE INTO TABLE `t` (v)": "changed rows of app.t",
