@@ -100,7 +100,12 @@ func ExampleCluster_DSN() {
 		time.Sleep(50 * time.Millisecond)
 	}
 
+	var id int
+	err = db.QueryRowContext(ctx, "SELECT @@server_id").Scan(&id)
+	fmt.Println("server", id, err)
 	_, err = db.ExecContext(ctx, "INSERT INTO orders (item) VALUES (?)", "anvil")
-	fmt.Println(c.Transactions("db1"), err)
-	// Output: 1 <nil>
+	fmt.Println("transactions", c.Transactions("db1"), err)
+	// Output:
+	// server 1 <nil>
+	// transactions 1 <nil>
 }

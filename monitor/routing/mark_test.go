@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
-	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/follower"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 const (
@@ -47,7 +47,7 @@ func TestIdleSessionsDoNotDelayASwitchover(t *testing.T) {
 		pooled, err := b.DB(Strong).PrepareContext(t.Context(), insert)
 		require.NoError(t, err)
 		defer func() { _ = pooled.Close() }()
-		b.view.Drain = &monitor.DrainView{Server: "s1"}
+		b.view.Drain = &view.DrainView{Server: "s1"}
 		b.show()
 		require.Equal(t, 3, b.marksAfter(time.Minute), "the announcement alone changes nothing")
 
@@ -127,7 +127,7 @@ func TestSessionWithStateSitsOutAHold(t *testing.T) {
 				b := newBed(t, 2)
 				conn := kept(t, b, takeLock)
 				b.hold()
-				require.Equal(t, 1, b.marksAfter(monitor.DrainTime-time.Millisecond))
+				require.Equal(t, 1, b.marksAfter(view.DrainTime-time.Millisecond))
 				b.show()
 				require.NoError(t, execOn(t, conn, insert))
 				require.Zero(t, b.marksAfter(sweepEvery))
@@ -149,7 +149,7 @@ func TestBusySessionStopsBetweenStatements(t *testing.T) {
 		conn := kept(t, b, takeLock)
 		b.stubs["s1"].failing(func(query string) error {
 			if query == insert {
-				time.Sleep(3*monitor.DrainTime + time.Millisecond)
+				time.Sleep(3*view.DrainTime + time.Millisecond)
 			}
 			return nil
 		})
@@ -194,7 +194,7 @@ func TestLocksAreReadLessOftenInALongNotice(t *testing.T) {
 	t.Parallel()
 	var m lockMemory
 	pause := func(hold bool, now time.Duration) time.Duration {
-		m.followDrain(View{Primary: "s1", Drain: &monitor.DrainView{Server: "s1", Hold: hold}}, now)
+		m.followDrain(View{Primary: "s1", Drain: &view.DrainView{Server: "s1", Hold: hold}}, now)
 		return m.again
 	}
 	require.Equal(t, follower.DrainPoll, pause(false, time.Minute))
@@ -213,7 +213,7 @@ func TestTransactionThatHasHadItsWaitDoesNotProlongAHold(t *testing.T) {
 			time.Sleep(presence.MaxHold)
 			b.hold()
 			require.Equal(t, 1, b.marksAfter(promptly))
-			require.Zero(t, b.marksAfter(monitor.DrainTime))
+			require.Zero(t, b.marksAfter(view.DrainTime))
 			time.AfterFunc(time.Second, func() { b.endHold(next) })
 			if _, err = tx.ExecContext(t.Context(), insert); next == "s2" {
 				require.ErrorContains(t, err, "nothing was sent")
@@ -233,7 +233,7 @@ func TestUnmarkedSessionUnlocksButDoesNotCommit(t *testing.T) {
 		require.NoError(t, err)
 		time.Sleep(presence.MaxHold)
 		b.hold()
-		require.Zero(t, b.marksAfter(2*monitor.DrainTime))
+		require.Zero(t, b.marksAfter(2*view.DrainTime))
 		time.AfterFunc(time.Second, func() { b.endHold("s2") })
 		require.NoError(t, execOn(t, holder, "UNLOCK TABLES"))
 		require.NoError(t, execOn(t, holder, "SELECT RELEASE_LOCK('migration')"))

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/locks"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -60,8 +60,8 @@ func TestWaitForTheReadLeaseEnds(t *testing.T) {
 
 func TestFromURLPrefersADaemonWithAReadLease(t *testing.T) {
 	cut, good := newDaemon(t, false), newDaemon(t, false)
-	cut.set(func(v *monitor.View) { v.ReadLeaseMS = new(int64(0)) })
-	good.set(func(v *monitor.View) { v.ReadLeaseMS = new(int64(2000)) })
+	cut.set(func(v *view.View) { v.ReadLeaseMS = new(int64(0)) })
+	good.set(func(v *view.View) { v.ReadLeaseMS = new(int64(2000)) })
 	s, err := FromURL(URLConfig{URLs: []string{cut.URL, good.URL}, Poll: 10 * time.Millisecond, Timeout: time.Minute})
 	require.NoError(t, err)
 	v := <-watch(t, s)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // memoryDaemons answers the requests of a source in virtual time. The daemons are known by their hosts.
@@ -60,7 +60,7 @@ func (d *memoryDaemons) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	v := monitorView()
 	if v.Primary = nil; primary != "" {
-		v.Primary = &monitor.Endpoint{Name: primary}
+		v.Primary = &view.Endpoint{Name: primary}
 	}
 	body, err := json.Marshal(v)
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(body))}, err

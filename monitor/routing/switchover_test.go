@@ -12,7 +12,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 const insert = "INSERT INTO t VALUES ()"
@@ -29,7 +29,7 @@ func kept(t *testing.T, b *bed, statement string) *sql.Conn {
 }
 
 func (b *bed) hold() {
-	b.view.Drain = &monitor.DrainView{Server: b.view.Primary, Hold: true}
+	b.view.Drain = &view.DrainView{Server: b.view.Primary, Hold: true}
 	b.show()
 }
 

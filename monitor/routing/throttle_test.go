@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/throttle"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
 // throttledBed is a router on which each write waits for as long as it may.
 func throttledBed(t *testing.T) *bed {
 	b := newBed(t, 3)
-	for _, v := range []monitor.View{
-		{Tick: 1, Backlog: monitor.BacklogView{Server: "s2"}},
-		{Tick: 2, Backlog: monitor.BacklogView{Server: "s2", Sample: 1, Throttling: true, WrittenPerSecond: 100, AllowedPerSecond: 1}},
+	for _, v := range []view.View{
+		{Tick: 1, Backlog: view.BacklogView{Server: "s2"}},
+		{Tick: 2, Backlog: view.BacklogView{Server: "s2", Sample: 1, Throttling: true, WrittenPerSecond: 100, AllowedPerSecond: 1}},
 	} {
 		time.Sleep(time.Second)
 		b.view.Backlog = new(freshness).convert(v, Now()).Backlog

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -33,7 +33,7 @@ func protectedDaemon(t *testing.T) (url, caFile string) {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(monitor.View{Cluster: "main", Tick: 1, Reason: "the daemon's answer"})
+		_ = json.NewEncoder(w).Encode(view.View{Cluster: "main", Tick: 1, Reason: "the daemon's answer"})
 	}))
 	daemon.Config.ErrorLog = log.New(io.Discard, "", 0)
 	daemon.StartTLS()

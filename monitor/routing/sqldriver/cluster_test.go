@@ -3,33 +3,38 @@ package sqldriver
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/lockstep-ha/lockstep/internal/test/binaries"
 	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 )
 
-// monitored starts a primary with server_id 1, a replica and their monitor.
-func monitored(t *testing.T) (primary, replica *fakedb.Server) {
+// monitored starts a primary with server_id 1, a replica and their monitor, and returns the first view that names the primary.
+// The monitor is a process: if a test here imported package monitor, every application would download that package's libraries.
+func monitored(t *testing.T) (primary, replica *fakedb.Server, v view.View) {
 	t.Helper()
 	primary = fakedb.New(t, fakedb.Options{ServerID: 1})
 	replica = fakedb.New(t, fakedb.Options{
 		ServerID: 2, ReadOnly: true, Replication: []fakedb.Replication{{Host: "127.0.0.1", Port: primary.Port(), ServerID: 1}},
 	})
-	m, err := monitor.New(monitor.Config{
-		User: "lockstep", Interval: 100 * time.Millisecond, Timeout: 2 * time.Second,
-		Servers: []monitor.ServerConfig{{Name: "db1", Address: primary.Addr()}, {Name: "db2", Address: replica.Addr()}},
-	})
-	require.NoError(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() { defer close(ended); _ = m.Run(ctx) }()
-	t.Cleanup(func() { cancel(); <-ended })
-	require.Eventually(t, func() bool { return m.View().Primary != nil }, time.Minute, 10*time.Millisecond)
-	return primary, replica
+	daemon := binaries.Current(t).Start(t, fmt.Sprintf(`[cluster.main]
+user = "lockstep"
+password = ""
+interval = "200ms"
+timeout = "2s"
+state_schema = ""
+server = [{name = "db1", address = %q}, {name = "db2", address = %q}]`, primary.Addr(), replica.Addr()))
+	require.Eventually(t, func() bool {
+		body, err := daemon.Get(t.Context(), "/v1/clusters/main")
+		return err == nil && json.Unmarshal(body, &v) == nil && v.Primary != nil
+	}, time.Minute, 10*time.Millisecond)
+	return primary, replica, v
 }
 
 func openDB(t *testing.T, dsn string) *sql.DB {

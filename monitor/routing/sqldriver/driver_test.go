@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -69,10 +69,10 @@ func TestBadDSN(t *testing.T) {
 }
 
 func TestStartWaitsOnlyForALockThatMayBeTrusted(t *testing.T) {
-	v := monitor.View{Servers: []monitor.ServerView{{ReadOnly: new(false)}}}
+	v := view.View{Servers: []view.ServerView{{ReadOnly: new(false)}}}
 	v.Monitor.Timing.WaitTimeoutMS = 5000
 	require.False(t, verifying(v, 0), "no monitor runs")
-	v.Servers[0].PrimaryLockOwner = &monitor.OwnerView{Trusted: true}
+	v.Servers[0].PrimaryLockOwner = &view.OwnerView{Trusted: true}
 	require.True(t, verifying(v, time.Second))
 	require.False(t, verifying(v, time.Minute), "the lock is refused for another reason")
 	v.Servers[0].ReadOnly = new(true)

@@ -52,6 +52,21 @@ func TestConsumersOfAViewImportNoEngine(t *testing.T) {
 	}
 }
 
+// An application's 'go mod tidy' also downloads what the tests of every imported package import. The reader of binary logs,
+// which package monitor imports, would add 40 MB.
+func TestTestsOfImportedPackagesImportNoMonitor(t *testing.T) {
+	own := dependencies(t, ".", `{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}`)
+	require.Contains(t, own, module+"/monitor/routing")
+	tests := goOutput(t, append([]string{"list", "-test", "-f", `{{if eq .Name "main"}}{{.ImportPath}} {{.Deps}}{{end}}`}, own...)...)
+	require.Contains(t, tests, module+"/monitor/routing.test ")
+	for line := range strings.Lines(tests) {
+		test, imported, _ := strings.Cut(line, " ")
+		if strings.Contains(imported, "github.com/klauspost/compress") {
+			t.Errorf("%s imports the reader of binary logs, as through monitor or prepare: move that test to another package", test)
+		}
+	}
+}
+
 // The watcher imports the planners' package for the failure detector and the choice of a successor. Only the linker can tell
 // whether a planner or the interpreter of plans comes with those.
 func TestDriverLinksNoOperation(t *testing.T) {

@@ -24,7 +24,7 @@ func register(t *testing.T, dial mysql.DialContextFunc) {
 // TestRegisteredNetwork has addresses that only the dialer knows, and a dialer that needs a value from the context.
 func TestRegisteredNetwork(t *testing.T) {
 	t.Parallel()
-	primary, replica := monitored(t)
+	primary, replica, _ := monitored(t)
 	type routes struct{}
 	register(t, func(ctx context.Context, address string) (net.Conn, error) {
 		known, _ := ctx.Value(routes{}).(map[string]string)

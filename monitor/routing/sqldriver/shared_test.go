@@ -32,7 +32,7 @@ func TestEmptyDSNGivesTheDriver(t *testing.T) {
 
 func TestOpenSharesOneMonitor(t *testing.T) {
 	t.Parallel()
-	primary, replica := monitored(t)
+	primary, replica, _ := monitored(t)
 	db := sql.OpenDB(wrapper{lockstepDriver{}, "lockstep@tcp(" + replica.Addr() + "," + primary.Addr() + ")/"})
 	require.Equal(t, 1, serverID(t.Context(), t, db))
 	before := replica.Sessions()

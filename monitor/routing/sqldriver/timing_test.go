@@ -12,12 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/presence"
-	"github.com/lockstep-ha/lockstep/internal/test/fakedb"
 	"github.com/lockstep-ha/lockstep/locks"
-	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/view"
 	"github.com/lockstep-ha/lockstep/monitor/internal/watch"
-	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/monitor/routing"
 )
 
@@ -26,9 +23,11 @@ func TestTimingWithoutAnAnnouncement(t *testing.T) {
 	require.NoError(t, err)
 	_, unannounced, err := firstMonitor(s.monitor, watch.Options{})
 	require.NoError(t, err)
-	m, err := monitor.New(withTiming(s.monitor, unannounced))
+	m, err := watch.NewPassive(withTiming(s.monitor, unannounced), watch.Options{})
 	require.NoError(t, err)
-	for _, usual := range []locks.Settings{{Interval: time.Second, Timeout: 2 * time.Second}, {Interval: monitor.DefaultInterval, Timeout: monitor.DefaultTimeout}} {
+	for _, usual := range []locks.Settings{
+		{Interval: time.Second, Timeout: 2 * time.Second}, {Interval: watch.DefaultInterval, Timeout: watch.DefaultTimeout},
+	} {
 		theirs, err := locks.Derive(usual)
 		require.NoError(t, err)
 		require.LessOrEqual(t, m.Timing().Lease, theirs.Lease)
@@ -38,22 +37,14 @@ func TestTimingWithoutAnAnnouncement(t *testing.T) {
 	require.NoError(t, err)
 	_, unannounced, err = firstMonitor(s.monitor, watch.Options{})
 	require.NoError(t, err)
-	require.Equal(t, presence.Timing{Interval: 5 * time.Second, Timeout: monitor.DefaultTimeout, WaitTimeout: 11 * time.Second}, unannounced)
+	require.Equal(t, presence.Timing{Interval: 5 * time.Second, Timeout: watch.DefaultTimeout, WaitTimeout: 11 * time.Second}, unannounced)
 }
 
 // TestLeaseIsThatOfTheMonitors, from the first view that names a primary, although the DSN would allow an hour.
 func TestLeaseIsThatOfTheMonitors(t *testing.T) {
-	primary := fakedb.New(t, fakedb.Options{ServerID: 1})
-	replica := fakedb.New(t, fakedb.Options{ServerID: 2, ReadOnly: true, Replication: []fakedb.Replication{{Host: "127.0.0.1", Port: primary.Port(), ServerID: 1}}})
-	m, err := monitor.New(monitor.Config{
-		User: "lockstep", Interval: 200 * time.Millisecond, Timeout: 2 * time.Second, Policy: operation.Policy{StateSchema: "-"},
-		Servers: []monitor.ServerConfig{{Name: "a", Address: primary.Addr()}, {Name: "b", Address: replica.Addr()}},
-	})
-	require.NoError(t, err)
+	primary, replica, theirs := monitored(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	stopped := make(chan error, 1)
-	go func() { stopped <- m.Run(ctx) }()
 
 	s, err := parseDSN(fmt.Sprintf("app@tcp(%s,%s)/?lockstepInterval=100ms&lockstepTimeout=30m", primary.Addr(), replica.Addr()))
 	require.NoError(t, err)
@@ -66,9 +57,8 @@ func TestLeaseIsThatOfTheMonitors(t *testing.T) {
 			cancel()
 		}
 	})
-	require.NoError(t, <-stopped)
 	require.NotEmpty(t, leases)
-	require.LessOrEqual(t, leases[0], m.Timing().Lease)
+	require.LessOrEqual(t, leases[0], time.Duration(theirs.Monitor.Timing.LeaseMS)*time.Millisecond)
 }
 
 // spell is the answer of a server on which a monitor announces the same number of milliseconds three times.
@@ -87,14 +77,14 @@ func TestTimingIsThatOfThePublisher(t *testing.T) {
 		}
 		return spell(connection), nil
 	}}
-	published := func(name string, connection uint64) monitor.ServerView {
-		return monitor.ServerView{Name: name, PrimaryLockOwner: &monitor.OwnerView{ConnectionID: connection, Trusted: name != "forged"}}
+	published := func(name string, connection uint64) view.ServerView {
+		return view.ServerView{Name: name, PrimaryLockOwner: &view.OwnerView{ConnectionID: connection, Trusted: name != "forged"}}
 	}
-	learns := func(want time.Duration, primary string, servers ...monitor.ServerView) {
+	learns := func(want time.Duration, primary string, servers ...view.ServerView) {
 		t.Helper()
-		v := monitor.View{Servers: servers}
+		v := view.View{Servers: servers}
 		if primary != "" {
-			v.Primary = &monitor.Endpoint{Name: primary}
+			v.Primary = &view.Endpoint{Name: primary}
 		}
 		got, known := l.observe(t.Context(), v)
 		require.Equal(t, want != 0, known)
@@ -115,9 +105,9 @@ func TestTimingIsThatOfThePublisher(t *testing.T) {
 
 func TestPledgeConfirmsTheTimingWithoutAQuery(t *testing.T) {
 	l := timingLearner{ask: func(context.Context, string, uint64) (string, error) { return spell(9000), nil }}
-	v := monitor.View{
-		Primary: &monitor.Endpoint{Name: "a"},
-		Servers: []monitor.ServerView{{Name: "a", PrimaryLockOwner: &monitor.OwnerView{ConnectionID: 7, Trusted: true}}},
+	v := view.View{
+		Primary: &view.Endpoint{Name: "a"},
+		Servers: []view.ServerView{{Name: "a", PrimaryLockOwner: &view.OwnerView{ConnectionID: 7, Trusted: true}}},
 	}
 	v.Monitor.Timing = view.TimingView{IntervalMS: 1000, TimeoutMS: 2000, WaitTimeoutMS: 5000}
 	for _, pledged := range []bool{true, false} { // the publisher keeps its timing when it withdraws the pledge

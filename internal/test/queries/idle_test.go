@@ -1,4 +1,4 @@
-package workload_test
+package queries
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package processlist_test
+package queries
 
 import (
 	"database/sql"

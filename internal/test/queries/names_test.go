@@ -1,4 +1,4 @@
-package serversql_test
+package queries
 
 import (
 	"encoding/json"
