@@ -107,7 +107,9 @@ func TestPlannedWorkCausesNoError(t *testing.T) {
 	eventually(t, "the connections of both daemons are counted", func() bool { return leader.View().Servers[0].Connections == 4 })
 	ageConnections()
 
-	_, err = leader.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: "s2"})
+	// The transactions stand for work that has begun just before the hold, which waits presence.MaxDrain for them. Without Force,
+	// the switchover would first wait switchover_timeout in vain, and the hold would then give them only monitor.DrainTime.
+	_, err = leader.Command(t.Context(), monitor.Command{Action: monitor.ActSwitchover, Server: "s2", Force: true})
 	require.NoError(t, err)
 	eventually(t, "the idle connections are closed", func() bool { return follower.View().Servers[0].Connections <= 2 })
 	held := []<-chan error{insertWithClient(t, first.write), insertWithClient(t, second.write)}
