@@ -33,14 +33,18 @@ programs: setup ## install the other programs that the tests use: MySQL, MariaDB
 	@internal/test/setup/programs.sh
 
 # Nothing here reads DWARF, which takes an eighth of the compiler's time.
-test test-checks test-selected test-all demo: export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
+test test-slow test-checks test-selected test-all demo: export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 
 RUNNER = $(GO) run ./internal/test/suite/runner -go '$(GO)' $(if $(PARALLEL),-parallel $(PARALLEL)) $(if $(TESTTIMEOUT),-timeout $(TESTTIMEOUT))
 RUNNER += $(if $(FAILFAST),-failfast) $(addprefix -except ,$(EXCEPT))
 
 .PHONY: test
-test: setup ## run the core tests, including real failovers; needs only MariaDB; RACE=1 adds the race detector
-	$(RUNNER) -core $(if $(RACE),-race) $(PACKAGES)
+test: setup ## run the unit tests, a few simulated runs, and real failovers; needs only MariaDB; RACE=1 adds the race detector
+	$(RUNNER) -core $(if $(RACE),-race) $(or $(PACKAGES),-except internal/test/suite/slow.txt -except internal/test/suite/simulation.txt)
+
+.PHONY: test-slow
+test-slow: setup ## run the core tests of the manual, the deployment files and the tests' own tools
+	$(RUNNER) -core $(if $(RACE),-race) -list internal/test/suite/slow.txt
 
 # With -race, as in the gate's later stages, so that those find the packages compiled.
 .PHONY: test-checks
@@ -128,6 +132,7 @@ sim-bounds: ## vary one timing parameter at a time to find the value at which an
 
 .PHONY: demo
 demo: setup ## demonstrate failover on a local cluster; KEEP=1 keeps it running
+	@echo 'demo: compiling, which takes minutes the first time'
 	$(GO) run ./integration/demo $(if $(KEEP),-keep)
 
 .PHONY: lab

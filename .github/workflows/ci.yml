@@ -56,6 +56,14 @@ jobs:
           persist-credentials: false
       - name: Let root use the checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      # Each stage compiles other packages, or with other flags. A job starts from the newest cache of its stage.
+      - uses: actions/cache@v6
+        with:
+          path: |
+            /root/.cache/go-build
+            /go/pkg/mod
+          key: go-${{ matrix.stage }}-${{ hashFiles('**/go.sum') }}-${{ github.sha }}
+          restore-keys: go-${{ matrix.stage }}-${{ hashFiles('**/go.sum') }}-
       - name: Run the stage
         env:
           STAGE: ${{ matrix.stage }}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestRunningReplicaIsAddedAndItsDeadHostRemoved(t *testing.T) {
+	suite.Extended(t)
 	u := newUnprepared(t, "", "--performance-schema=ON")
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	s1, s3 := u.Primary(), u.Servers[2]

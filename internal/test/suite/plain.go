@@ -18,6 +18,7 @@ var CoreIntegration = []string{
 	"TestFailoverHungPrimary",
 	"TestPowerFailureWaitsForThePrimary",
 	"TestSwitchoverUnderLoad",
+	"TestFlashbackFrozenPrimary",
 	"TestFollowsAnotherProgram",
 	"TestRoutingKilledPrimary",
 }

@@ -17,7 +17,7 @@ import (
 // sequential matches the packages that run one goroutine at a time. The race detector cannot find
 // anything there, and makes them up to eight times slower.
 var sequential = regexp.MustCompile(`^(docs|election|locks|topology(/.*)?|` +
-	`internal/(base/(evidence|members|reconcile)|planning|test/sim)|monitor/(operation|internal/advertise))$`)
+	`internal/(base/(evidence|members|reconcile)|planning|test/sim(/seeds)?)|monitor/(operation|internal/advertise))$`)
 
 const mainModule = "."
 

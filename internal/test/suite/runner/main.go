@@ -55,7 +55,7 @@ func run() error {
 		return errors.New("PARALLEL must be 1 or more")
 	}
 	r.listed = chosen.tests != nil
-	if r.core {
+	if r.core && !r.listed {
 		chosen.tests = map[string][]string{"integration": suite.CoreIntegration}
 	}
 

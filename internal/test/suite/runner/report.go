@@ -45,7 +45,7 @@ func (r *runner) report(results, flaky []result) error {
 	}
 	r.printf("\n%s%d passed, %d failed, %d skipped\n", &summary, passed, failed, skipped)
 	if r.core {
-		r.printf("'make test-all' adds the extended tests.\n")
+		r.printf("'make test-all' runs all tests.\n")
 	}
 	if err := r.saveSummary(summary.String()); err != nil {
 		return err

@@ -186,6 +186,11 @@ func TestListAndItsExceptionCoverEveryTestOnce(t *testing.T) {
 	require.NoError(t, later.readDone(file))
 	all := []string{"TestA", "TestAB"}
 	names := func(s selection, dir string) []string {
+		compiled, err := s.packages([]testPackage{{dir: "some"}, {dir: "whole"}, {dir: "unlisted"}})
+		require.NoError(t, err)
+		if !slices.Contains(compiled, testPackage{dir: dir}) {
+			return nil
+		}
 		chosen, err := s.names(dir, all)
 		require.NoError(t, err)
 		return chosen

@@ -15,7 +15,7 @@ import (
 type selection struct {
 	dirs          []string            // directories, which may end in /...
 	tests         map[string][]string // by directory, the only tests or subtests that run there
-	done          map[string][]string // by directory, the tests that an earlier stage has run
+	done          map[string][]string // by directory, the tests that another stage runs
 	pattern       *regexp.Regexp
 	shard, shards uint32
 }
@@ -71,7 +71,10 @@ func (s *selection) packages(all []testPackage) ([]testPackage, error) {
 			return nil, fmt.Errorf("%s has no tests: name a directory such as integration or monitor/... instead", dir)
 		}
 	}
-	return slices.DeleteFunc(all, func(p testPackage) bool { return len(s.dirs) > 0 && !slices.ContainsFunc(s.dirs, p.matches) }), nil
+	return slices.DeleteFunc(all, func(p testPackage) bool {
+		unnamed := len(s.dirs) > 0 && !slices.ContainsFunc(s.dirs, p.matches)
+		return unnamed || slices.Contains(s.done[p.dir], everyTest)
+	}), nil
 }
 
 func (p testPackage) matches(dir string) bool {
@@ -93,8 +96,7 @@ func (s *selection) names(dir string, all []string) ([]string, error) {
 			return nil, fmt.Errorf("%s has no %s: update the list in internal/test/suite that names it", dir, top)
 		}
 		inShard := s.shards == 0 || crc32.ChecksumIEEE([]byte(name))%s.shards == s.shard-1
-		done := slices.Contains(s.done[dir], name) || slices.Contains(s.done[dir], everyTest)
-		if inShard && !done && (s.pattern == nil || s.pattern.MatchString(name)) {
+		if inShard && !slices.Contains(s.done[dir], name) && (s.pattern == nil || s.pattern.MatchString(name)) {
 			names = append(names, name)
 		}
 	}
