@@ -1,5 +1,5 @@
-// Package queries has the tests of serversql, processlist and workload that import prepare or inspect.
+// Package queries has the tests of serversql, processlist, workload and sqlquote that import prepare, inspect or go-mysql.
 //
-// Those two packages depend on most of the engine, which in turn imports the packages under test. Beside the code, such a test
-// would make Go compile the engine again for each of the three test binaries.
+// Beside the code, those tests would add their imports to the downloads of every application that uses the driver. Because prepare
+// and inspect depend on the engine, which imports the packages under test, Go would also compile the engine again for each package.
 package queries

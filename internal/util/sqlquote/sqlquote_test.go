@@ -3,7 +3,6 @@ package sqlquote
 import (
 	"testing"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/stretchr/testify/require"
 )
 
@@ -40,12 +39,5 @@ func TestText(t *testing.T) {
 		require.Equal(t, "'"+c.binary+"'", Binary(c.text))
 		require.Equal(t, "(1,'"+c.binary+"'", string(AppendBinary([]byte("(1,"), []byte(c.text))))
 		require.Equal(t, "'"+c.sqlite+"'", SQLite(c.text))
-	}
-}
-
-func TestBackslashedAgreesWithAClientLibrary(t *testing.T) {
-	for b := range 256 {
-		text := string([]byte{byte(b)})
-		require.Equal(t, "'"+mysql.Escape(text)+"'", Backslashed(text))
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
-	"github.com/pingcap/tidb/pkg/parser/auth"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/election"
@@ -58,6 +57,13 @@ func dumpsOf(user, hosts string) sqlrows.Table {
 	return t
 }
 
+// nativeHashes are what mysql_native_password stores for the passwords of the rig.
+var nativeHashes = map[string]string{
+	"right": "*920018161824B14A1067A69626595E68CB8284CB",
+	"other": "*023494FBCDFBF9C93B6B2663B348A1C4A939B247",
+	"old":   "*CD02AC33DE7D3D2AFEDF5F2BAB51B07CDB499E79",
+}
+
 func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table, error) {
 	if r.hashesDenied && strings.Contains(sql, "authentication_string") {
 		return nil, &mysql.MySQLError{Number: 1143}
@@ -67,7 +73,7 @@ func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table,
 		hosts = r.hostsOnS3
 	}
 	add := func(user, hosts, password string) {
-		hash := fmt.Sprintf("%X", auth.EncodePassword(password))
+		hash := fmt.Sprintf("%X", nativeHashes[password])
 		for host := range strings.FieldsSeq(hosts) {
 			unprivileged := "0"
 			if host == r.unprivileged {

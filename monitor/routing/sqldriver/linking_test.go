@@ -52,18 +52,15 @@ func TestConsumersOfAViewImportNoEngine(t *testing.T) {
 	}
 }
 
-// An application's 'go mod tidy' also downloads what the tests of every imported package import. The reader of binary logs,
-// which package monitor imports, would add 40 MB.
-func TestTestsOfImportedPackagesImportNoMonitor(t *testing.T) {
+// An application's 'go mod tidy' also downloads what the tests of every imported package import.
+func TestTestsOfImportedPackagesAddNoLibraryOfTheMonitor(t *testing.T) {
 	own := dependencies(t, ".", `{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}`)
-	require.Contains(t, own, module+"/monitor/routing")
 	tests := goOutput(t, append([]string{"list", "-test", "-f", `{{if eq .Name "main"}}{{.ImportPath}} {{.Deps}}{{end}}`}, own...)...)
 	require.Contains(t, tests, module+"/monitor/routing.test ")
+	libraries := regexp.MustCompile(`github\.com/(go-mysql-org|pingcap|BurntSushi)/[\w-]+`)
 	for line := range strings.Lines(tests) {
 		test, imported, _ := strings.Cut(line, " ")
-		if strings.Contains(imported, "github.com/klauspost/compress") {
-			t.Errorf("%s imports the reader of binary logs, as through monitor or prepare: move that test to another package", test)
-		}
+		require.Empty(t, libraries.FindString(imported), "%s imports it, perhaps through monitor: move that test to another package", test)
 	}
 }
 
