@@ -11,8 +11,7 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/readiness"
 )
 
-// verdictLine says in a sentence what would happen if the primary died now. It is "" for the view of a
-// daemon that is too old to tell.
+// verdictLine says in a sentence what would happen if the primary died now.
 func verdictLine(r readiness.Verdict) string {
 	switch r.State {
 	case readiness.Ready:
@@ -151,9 +150,6 @@ func failoverSummary(r readiness.Verdict) string {
 
 // notReady is the condition of wait ready.
 func notReady(v monitor.View, _ string) string {
-	if v.Readiness.State == "" {
-		return "this lockstepd is too old to report readiness: upgrade it"
-	}
 	var texts []string
 	for _, b := range v.Readiness.Blockers {
 		texts = append(texts, b.Text)

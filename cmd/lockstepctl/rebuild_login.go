@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,10 +44,6 @@ func (a *app) sendAs(ctx context.Context, c *apiclient.Client, cluster string, c
 		if cmd.Login != nil {
 			reply, err = a.sendPatiently(ctx, c, cluster, *cmd)
 		}
-	}
-	if p, ok := errors.AsType[*apiclient.Problem](err); ok && strings.Contains(p.Problem.Error, `unknown field "login"`) {
-		return reply,
-			refusef("this lockstepd is too old to rebuild with a login, and nothing was changed; upgrade it, or set rebuild_command")
 	}
 	return reply, a.printProblem(err)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -198,16 +197,12 @@ func (r rollingCluster) View(ctx context.Context) (monitor.View, error) {
 func (r rollingCluster) Command(ctx context.Context, command monitor.Command) error {
 	reply, err := r.a.send(ctx, r.c, r.name, command)
 	p, answered := errors.AsType[*apiclient.Problem](err)
-	holds := command.Action == monitor.ActHoldRolling
-	if answered && holds && p.Code == "invalid" && p.Status == http.StatusBadRequest {
-		return cmderr.Mark(monitor.ErrInvalid, err.Error())
-	}
 	if answered && len(p.Refusals) > 0 {
 		var reasons []string
 		for _, refusal := range p.Refusals {
 			reasons = append(reasons, strings.TrimSuffix(refusal.Text+" ("+refusal.Remedy+")", " ()"))
 		}
-		if holds {
+		if command.Action == monitor.ActHoldRolling {
 			return &rolling.RefusedError{Reason: strings.Join(reasons, "; ")}
 		}
 		return cmderr.Mark(rolling.ErrNotStarted, fmt.Sprintf("%s is refused: %s", command.Action, strings.Join(reasons, "; ")))

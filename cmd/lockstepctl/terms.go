@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -59,11 +57,7 @@ func (f *termsFlags) tell(ctx context.Context, a *app, c *apiclient.Client, clus
 	if cmd.Reason = f.reason; f.limit > 0 {
 		cmd.For = f.limit.String()
 	}
-	err := a.tell(ctx, c, cluster, cmd)
-	if p, ok := errors.AsType[*apiclient.Problem](err); ok && strings.Contains(p.Problem.Error, "unknown field") {
-		return refusef("this lockstepd is too old for --reason and --for, and nothing was changed; upgrade it, or leave them out")
-	}
-	return err
+	return a.tell(ctx, c, cluster, cmd)
 }
 
 func (a *app) pauseCommand() *cobra.Command {

@@ -52,7 +52,7 @@ func waitCommand(a *app) *cobra.Command {
 			return ""
 		}),
 		a.waitFor("drained SERVER", "Wait until the daemons' ports have left a drained SERVER, and Go programs begin no reads there", 1,
-			a.untilDrained()),
+			untilDrained()),
 		a.waitFor("healthy", "Wait until there is a primary, all servers are healthy, and no operation is in progress", 0,
 			func(v monitor.View, _ string) string {
 				v = withoutNotices(v)

@@ -24,8 +24,7 @@ var ErrNotStarted = errors.New("the operation has not started")
 type Cluster interface {
 	View(ctx context.Context) (monitor.View, error)
 	// Command returns when the command has taken effect; for an operation, when that has ended.
-	// For ActHoldRolling, a refusal is a *RefusedError, and the error of an earlier release is monitor.ErrInvalid.
-	// The refusal of any other command is ErrNotStarted.
+	// For ActHoldRolling, a refusal is a *RefusedError. The refusal of any other command is ErrNotStarted.
 	Command(ctx context.Context, c monitor.Command) error
 }
 
@@ -120,14 +119,9 @@ func (r *Run) prepare(ctx context.Context, v view) (err error) {
 		return err
 	}
 	// Other errors are left to Execute: a dry run needs no right to give commands.
-	switch err := r.Cluster.Command(ctx, monitor.Command{Action: monitor.ActHoldRolling, Value: r.hold.run, DryRun: true}); {
-	case errors.As(err, new(*RefusedError)):
+	err = r.Cluster.Command(ctx, monitor.Command{Action: monitor.ActHoldRolling, Value: r.hold.run, DryRun: true})
+	if _, refused := errors.AsType[*RefusedError](err); refused {
 		return err
-	case errors.Is(err, monitor.ErrInvalid) && r.RequireRestart:
-		return &RefusedError{"this lockstepd is too old to show whether a server has restarted; upgrade it, or leave out --require-restart"}
-	case errors.Is(err, monitor.ErrInvalid):
-		r.Plan.Notes = append(r.Plan.Notes, "This lockstepd is too old to keep out a run on another host, or to show whether a server has "+
-			"restarted. Make sure that nobody else starts a run, and that the program does not exit before its server has stopped")
 	}
 	if err := r.plan(v); err != nil {
 		return err

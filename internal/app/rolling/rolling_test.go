@@ -49,8 +49,6 @@ type fake struct {
 	hook     func(name string) error
 	// detaches leaves a former primary without a source, as if it lacked log_slave_updates until its restart.
 	detaches bool
-	// released is a monitor that knows neither holds nor uptimes.
-	released bool
 	// holder is the run that has asked for the hold at heldAt.
 	holder string
 	heldAt time.Time
@@ -109,9 +107,7 @@ func (f *fake) probe(now time.Time) monitor.View {
 		if v.Monitor.Majority.Total += n.votes; n.after(now, 5) {
 			s.Evidence = topology.Answered.String()
 			v.Monitor.Majority.Running += n.votes
-			if !f.released {
-				s.UptimeMS, s.Checked = new(now.Sub(n.started).Milliseconds()), true
-			}
+			s.UptimeMS, s.Checked = new(now.Sub(n.started).Milliseconds()), true
 		}
 		if n.source != "" {
 			state := map[bool]string{true: "Yes", false: "No"}[replicates]
@@ -120,7 +116,7 @@ func (f *fake) probe(now time.Time) monitor.View {
 				s.Replication[0].IO = "Connecting"
 			}
 			if n.delayed {
-				s.Replication[0].DelaySeconds = 3600
+				s.Replication[0].DelaySeconds, s.DelayMS = 3600, time.Hour.Milliseconds()
 			}
 		}
 		if n.delayed || !n.after(now, 20) {
@@ -194,8 +190,6 @@ func (f *fake) Command(_ context.Context, c monitor.Command) error {
 
 func (f *fake) hold(c monitor.Command) error {
 	switch {
-	case f.released:
-		return monitor.ErrInvalid
 	case f.holder != "" && f.holder != c.Value && time.Since(f.heldAt) < time.Minute:
 		return &RefusedError{"held by " + f.holder}
 	case c.Action == monitor.ActReleaseRolling:
@@ -307,7 +301,6 @@ func TestRefusals(t *testing.T) {
 		"the monitor would have 1 of the 2 votes":      func(f *fake) { f.node("s3").started = time.Now().Add(-10 * time.Second) },
 		"s3 does not replicate":                        func(f *fake) { f.node("s3").stopped = true },
 		"s3 must not be used: its data may differ":     func(f *fake) { f.node("s3").unfit = "its data may differ" },
-		"too old to show whether a server has":         func(f *fake) { f.released, f.options.RequireRestart = true, true },
 		"lockstepctl maintenance clear s2 ends": func(f *fake) {
 			f.node("s2").maintenance, f.outage = true, func() bool { return true }
 		},

@@ -71,16 +71,6 @@ func TestRestart(t *testing.T) {
 		require.NoError(t, f.roll())
 		require.Equal(t, 3, strings.Count(reports.String(), "has not restarted within 2m0s"))
 	})
-	inVirtualTime(t, "cannot be seen by a released monitor", 3, func(t *testing.T, f *fake) {
-		f.released = true
-		r, err := New(t.Context(), f.options)
-		require.NoError(t, err)
-		defer r.Close()
-		require.Len(t, r.Plan.Notes, 1)
-		require.Contains(t, r.Plan.Notes[0], "too old to keep out a run on another host, or to show whether a server has restarted")
-		require.NoError(t, r.Execute(t.Context()))
-		require.Equal(t, all, f.ran)
-	})
 	inVirtualTime(t, "is not recorded in the progress of 0.3.0", 3, func(t *testing.T, f *fake) {
 		v, err := f.View(t.Context())
 		require.NoError(t, err)

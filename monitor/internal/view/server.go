@@ -51,9 +51,10 @@ type ServerView struct {
 	Source string `json:"source"`
 	// SemiSync is nil if the server does not respond or its settings are unknown.
 	SemiSync *SemiSyncView `json:"semi_sync,omitempty"`
-	// Connections counts the clients of all daemons' ports, except those of the older versions in Uncounted.
-	Connections int      `json:"connections"`
-	Uncounted   []string `json:"uncounted,omitempty"`
+	// Connections counts the clients of all daemons' ports.
+	Connections int `json:"connections"`
+	// Deprecated: Uncounted is always empty, because every daemon announces its connections.
+	Uncounted []string `json:"uncounted,omitempty"`
 	// NotFollowing are the daemons that do not apply the same drain and maintenance settings yet.
 	NotFollowing []string `json:"not_following,omitempty"`
 	// ProbeAgeMS is how old the last answer is; -1 for never answered.
@@ -130,8 +131,7 @@ func (s ServerView) StateWithoutAvoided() []string {
 	return slices.DeleteFunc(slices.Clone(s.State), func(label string) bool { return label == topology.LabelDrained })
 }
 
-// Drained reports whether the server is drained or in maintenance at all daemons, and their ports have no connection
-// to it. The daemons in Uncounted may still have some.
+// Drained reports whether the server is drained or in maintenance at all daemons, and their ports have no connection to it.
 func (s ServerView) Drained() bool {
 	marked := replica.FromLabels(s.StateWithoutAvoided()).Has(replica.Drained | replica.Maintenance)
 	return marked && len(s.NotFollowing) == 0 && s.Connections == 0

@@ -26,7 +26,7 @@ var rollingMutants = []mutant{
 		{rolling + "/hold.go", "_ = h.keep(renewing)", ""},
 	}},
 	{"rolling stops when it has lost its hold", test{rolling, "TestHold"}, []edit{
-		{rolling + "/hold.go", "if err != nil && !errors.Is(err, monitor.ErrInvalid) {", "if errors.Is(err, monitor.ErrBusy) {"},
+		{rolling + "/hold.go", "h.run}); err != nil {", "h.run}); err != nil && false {"},
 	}},
 	{"rolling ends a maintenance during an outage", test{rolling, "TestOutage"}, []edit{
 		{rolling + "/wait.go", "r.relieve(ctx, v)", ""},
