@@ -2,7 +2,6 @@ package presence
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -28,19 +27,6 @@ func (c *crowd) growTo(t *testing.T, size int) {
 		c.members = append(c.members, m)
 		m.directory.SetLeader(c.members[0].Connection)
 	}
-}
-
-// legacyHolders returns the monitors that an older version finds.
-func (c *crowd) legacyHolders(t *testing.T) (ids []uint64) {
-	t.Helper()
-	for n := range LegacySlots {
-		var id uint64
-		require.NoError(t, c.db.GetContext(t.Context(), &id, fmt.Sprintf("SELECT COALESCE(IS_USED_LOCK('lockstep_m%d'),0)", n)))
-		if id != 0 {
-			ids = append(ids, id)
-		}
-	}
-	return ids
 }
 
 func TestManyMonitors(t *testing.T)        { testManyMonitors(t, "") }
@@ -89,7 +75,6 @@ func testManyMonitors(t *testing.T, version string) {
 	c.checkLeaderFirst(t)
 	c.checkSharedReading(t)
 	c.checkSlowServer(t)
-	c.checkLegacySlots(t)
 
 	leader := c.members[0]
 	c.growTo(t, MaxMonitors)
@@ -197,28 +182,22 @@ func (c *crowd) checkSlowServer(t *testing.T) {
 	m.probe(t)
 }
 
-// checkLegacySlots requires that an older version finds a slot, and sees a leader that was the last to start.
-func (c *crowd) checkLegacySlots(t *testing.T) {
-	t.Helper()
-	require.Len(t, c.legacyHolders(t), LegacySlots-1)
-	last, yielding := c.members[len(c.members)-1], c.members[3:6]
-	last.directory.SetLeader(last.Connection)
-	last.probe(t)
-	require.Contains(t, c.legacyHolders(t), last.Connection)
-	for _, m := range slices.Concat(yielding, yielding) {
-		m.probe(t)
-	}
-	require.Len(t, c.legacyHolders(t), LegacySlots-1, "only one makes room")
-
-	// Without its other slot, a monitor looks like an older version.
-	_, err := last.conn.ExecContext(t.Context(), fmt.Sprintf("DO RELEASE_LOCK('lockstep_n%d')", len(c.members)-1))
+// TestFewMonitorsBeyondAnEmptyPage leaves too few monitors for the hints to be used up. Release 0.11.0 finds them in the same way.
+func TestFewMonitorsBeyondAnEmptyPage(t *testing.T) {
+	db, err := sqlx.Open("mysql", testdb.New(t, testdb.Options{}).DSN(testdb.MonitorUser))
 	require.NoError(t, err)
-	older, _ := c.members[0].probe(t).On(last.Connection)
-	require.True(t, older.Legacy)
-	yielding[0].directory.SetLeader(last.Connection)
-	yielding[0].probe(t)
-	yielding[0].probe(t)
-	require.Len(t, c.legacyHolders(t), LegacySlots, "an older leader sees as many as it can")
-	last.probe(t)
-	last.probe(t)
+	t.Cleanup(func() { _ = db.Close() })
+	c := &crowd{db: db}
+	c.growTo(t, pageSlots+2)
+	for _, m := range c.members[:pageSlots] {
+		_, err := m.conn.ExecContext(t.Context(), "DO RELEASE_ALL_LOCKS()")
+		require.NoError(t, err)
+	}
+	first, second := c.members[pageSlots], c.members[pageSlots+1]
+	first.probe(t)
+	first.probe(t)
+	var hinted uint64
+	require.NoError(t, db.GetContext(t.Context(), &hinted, "SELECT IS_USED_LOCK('lockstep_m0')"))
+	require.Equal(t, first.Connection, hinted)
+	require.Equal(t, []Peer{first.Peer, second.Peer}, join(t, db, Announcement{}).discover(t))
 }

@@ -66,7 +66,7 @@ func (m *member) probe(t *testing.T) Roster {
 }
 
 func (m *member) lookupLimit() int {
-	if len(m.directory.entries) < LegacySlots {
+	if len(m.directory.entries) < pageSlots {
 		return 1000 + (1+m.directory.slots.pages)*pageSlots // the last few of a crowd can be on the last page
 	}
 	return 3000
@@ -97,7 +97,7 @@ func testDirectory(t *testing.T, version string) {
 	var last *member
 	var want []Peer
 	var older []uint64
-	for i := 1; i < LegacySlots; i++ {
+	for i := 1; i < pageSlots; i++ {
 		last = join(t, db, Announcement{
 			Instance: uint32(i + 1), Name: fmt.Sprintf("%0*d", 4*i, i), Version: "v1", Flags: Operates, ReadsAlone: i%2 == 1,
 		})
