@@ -136,25 +136,20 @@ func testReconnectsPair(t *testing.T, version string) {
 	u.requireLossless(t)
 }
 
-func TestPreparePairBesideOlderMonitor(t *testing.T) {
+func TestPreparePairBesideMaxScale(t *testing.T) {
 	suite.Extended(t)
 	u := newUnpreparedOf(t, 2, "")
 	u.apply(t, "--async")
 	cluster, err := (&app{config: u.config}).configuredCluster("")
 	require.NoError(t, err)
-	table, err := cluster.ListTable()
-	require.NoError(t, err)
 	conn, err := inspect.Open(t.Context(), inspect.Login{Address: u.Servers[1].Addr()}.As(cluster.User, cluster.Password))
 	require.NoError(t, err)
 	defer conn.Close()
 
-	operates := "CONCAT('" + table.Marker + "_c', CONNECTION_ID(), '_2')"
-	for lock, want := range map[string]string{operates: "earlier release", "'" + cluster.ServerLock + "'": "MaxScale may be running"} {
-		require.NoError(t, conn.Exec(t.Context(), "DO GET_LOCK("+lock+", 0)"))
-		require.Contains(t, u.prepare(t, "--apply", "--async=false").stdout, want)
-		require.Equal(suite.Safety(t), "0", semiSyncVariable(t, u.Primary(), "master_enabled"))
-		require.NoError(t, conn.Exec(t.Context(), "DO RELEASE_LOCK("+lock+")"))
-	}
+	require.NoError(t, conn.Exec(t.Context(), "DO GET_LOCK('"+cluster.ServerLock+"', 0)"))
+	require.Contains(t, u.prepare(t, "--apply", "--async=false").stdout, "MaxScale may be running")
+	require.Equal(suite.Safety(t), "0", semiSyncVariable(t, u.Primary(), "master_enabled"))
+	require.NoError(t, conn.Exec(t.Context(), "DO RELEASE_LOCK('"+cluster.ServerLock+"')"))
 	u.apply(t)
 	u.requireLossless(t)
 }

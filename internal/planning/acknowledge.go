@@ -100,8 +100,8 @@ func (pl planner) chooseAcknowledgers(to int, candidates []acks.Candidate) ackno
 	remedy := ""
 	if k := slices.IndexFunc(candidates, func(x acks.Candidate) bool { return x.Fixed && !x.Acknowledges }); k >= 0 {
 		remedy = c.Servers[candidates[k].Index].AcknowledgeRemedy(true)
-	} else if c.OlderMonitor != "" && acks.Partner(c.Servers, c.Primary) >= 0 {
-		remedy = "upgrade or stop the other monitor. One server of a pair cannot go on alone while " + c.OlderMonitor
+	} else if c.ForeignMonitor != "" && acks.Partner(c.Servers, c.Primary) >= 0 {
+		remedy = "stop the other monitor. One server of a pair cannot go on alone while " + c.ForeignMonitor
 	} else if rule.CrossSite {
 		remedy = "add or repair a replica outside the site of " + c.Servers[to].Name + `; or set no_acknowledger = "async"`
 	}

@@ -96,21 +96,14 @@ func testDirectory(t *testing.T, version string) {
 	reader := join(t, db, Announcement{Instance: 1, Name: "reader"})
 	var last *member
 	var want []Peer
-	var older []uint64
 	for i := 1; i < pageSlots; i++ {
-		last = join(t, db, Announcement{
-			Instance: uint32(i + 1), Name: fmt.Sprintf("%0*d", 4*i, i), Version: "v1", Flags: Operates, ReadsAlone: i%2 == 1,
-		})
-		if want = append(want, last.Peer); last.IgnoresAlone() {
-			older = append(older, last.Connection)
-		}
+		last = join(t, db, Announcement{Instance: uint32(i + 1), Name: fmt.Sprintf("%0*d", 4*i, i), Version: "v1", Flags: Operates})
+		want = append(want, last.Peer)
 	}
 	require.Equal(t, want, reader.discover(t))
-	require.NotContains(t, reader.directory.Statements(reader.Announcement, 0), "_a'", "it costs nothing once it has been read")
-	var found []uint64
-	require.NoError(t, reader.conn.SelectContext(t.Context(), &found,
-		"SELECT ID FROM information_schema.PROCESSLIST WHERE "+IgnoresAlone("lockstep")))
-	require.ElementsMatch(t, older, found)
+	var holder uint64
+	require.NoError(t, reader.conn.GetContext(t.Context(), &holder, fmt.Sprintf("SELECT IS_USED_LOCK('lockstep_c%d_a')", last.Connection)))
+	require.Equal(t, last.Connection, holder, "release 0.11.0 reads this lock")
 
 	for _, release := range []string{"", "v1", strings.Repeat("9", maxVersion)} {
 		for length := range maxName + 1 {

@@ -2,8 +2,8 @@ package presence
 
 import "strconv"
 
-// A daemon holds MARKER_cID_eN for each bit N of its Faults. Versions up to 0.10.0 neither hold nor read these locks. They are
-// read only together with the record, and a change gives the record a new revision, so they add nothing to a regular probe.
+// A daemon holds MARKER_cID_eN for each bit N of its Faults. They are read only together with the record,
+// and a change gives the record a new revision, so they add nothing to a regular probe.
 
 // Faults are what is wrong with a daemon itself.
 type Faults uint8

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/app/recovery"
-	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/internal/test/suite"
 	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -282,14 +281,6 @@ func TestForcedFailoverOverridesTheRow(t *testing.T) {
 	})
 }
 
-// olderFleet announces a monitor as one that ignores the row "alone".
-type olderFleet struct{ *instance }
-
-func (f olderFleet) Announce(a presence.Announcement) {
-	a.ReadsAlone = false
-	f.instance.Announce(a)
-}
-
 func TestPairWaits(t *testing.T) {
 	t.Parallel()
 	suite.Extended(t)
@@ -312,16 +303,7 @@ func TestPairWaits(t *testing.T) {
 			c.requireLossless(t)
 		}
 		eachPair(t, "no_acknowledger is wait/"+name, pairLayouts, func(o *Options) { o.Layout.NoAcknowledger = "wait" }, waits)
-		eachPair(t, "older monitor/"+name, pairLayouts, unchanged, func(t *testing.T, c *cluster, s1, s2 *server) {
-			older := 1 - c.leader().index
-			c.configure = func(m *instance, _ *monitor.Config) []monitor.Option {
-				return []monitor.Option{withFleet(olderFleet{m})}
-			}
-			c.kill(c.monitors[older], false)
-			c.start(older)
-			c.rest()
-			waits(t, c, s1, s2)
-		})
+		eachPair(t, "beside a MaxScale/"+name, pairLayouts, func(o *Options) { o.Strangers = true }, waits)
 	}
 }
 

@@ -116,8 +116,8 @@ func reportAsynchronousPair(e *env.Env, s *snapshot.Snapshot, primary int, r *Re
 	const text, remedy = "the pair replicates asynchronously: a failover can lose the last commits", prepareCommand + withDropIns
 	switch {
 	case len(s.Graph.External[primary]) > 0:
-	case s.OlderMonitor != "":
-		r.Notes = append(r.Notes, text+"; prepare cannot change that while "+s.OlderMonitor)
+	case s.ForeignMonitor != "":
+		r.Notes = append(r.Notes, text+"; prepare cannot change that while "+s.ForeignMonitor)
 	case e.Policy.StateSchema == "-":
 		r.Notes = append(r.Notes, text+"; for lossless semi-sync, set state_schema and run "+remedy)
 	case !e.Policy.AutoFailover:

@@ -33,7 +33,7 @@ func TestAsynchronousPair(t *testing.T) {
 		"in maintenance":   {func(c scene) { c.Servers[1].Maintenance = true }, silent},
 		"lossless":         {func(c scene) { c.Servers[0].SemiSync.PrimaryOn = true }, silent},
 		"suspended":        {func(c scene) { c.fault("semi_sync_suspended", "s1", "", "") }, `^\[\{semi_sync_suspended[^}]*\}+\] \[\]$`},
-		"older monitor":    {func(c scene) { c.OlderMonitor = "db2 is old" }, `^\[\] .*while db2 is old`},
+		"a MaxScale":       {func(c scene) { c.ForeignMonitor = "a MaxScale runs" }, `^\[\] .*while a MaxScale runs`},
 		"no state table":   {func(c scene) { c.StateSchema = "-" }, `^\[\] .*set state_schema`},
 		"manual failovers": {func(c scene) { c.AutoFailover = false }, `^\[\] .*run lockstepctl prepare`},
 	} {

@@ -18,5 +18,5 @@ func (p *Planner) WhyNotAlone(s *snapshot.Snapshot) string {
 	case policy.StateSchema == "-":
 		return "state_schema is empty"
 	}
-	return s.OlderMonitor
+	return s.ForeignMonitor
 }

@@ -27,7 +27,7 @@ type elector struct {
 	state    election.State
 	holders  holders
 	handover handover.State
-	older    olderMonitor
+	foreign  foreignMonitor
 	// peers is the number of other monitors when a server last answered.
 	peers int
 	// refuseUntil is the instant that ReleaseLocks has set, from any goroutine.
@@ -43,8 +43,8 @@ func (el *elector) elect(ctx context.Context, fleet *executor.Fleet, servers []t
 		Now: el.Env.Clock.Now(), Timing: el.Env.Timing, Servers: servers, Previous: el.Previous, Graph: topology.NewGraph(servers),
 		Rows: rows, Election: d, Vacated: vacated,
 	}
-	el.older = el.older.after(s, el.Rosters, el.Config.TrustedLockUsers)
-	s.OlderMonitor = el.older.text
+	el.foreign = el.foreign.after(s, el.Rosters, el.Config.TrustedLockUsers)
+	s.ForeignMonitor = el.foreign.text
 	s.MayBeAsync = el.Store.Async.MayBeChosen()
 	return s
 }

@@ -104,11 +104,8 @@ func TestPair(t *testing.T) {
 		"wait": {func(c *scene) { c.pair().cfg.Operations.NoAcknowledger = operation.NoAcknowledgerWait },
 			"commits wait whenever the other server is down.*" + on, "Writes continue"},
 
-		"older monitor": {func(c *scene) { c.pair().s[1].OlderMonitor = true },
-			`"manual":\["[^"]*earlier release[^"]*Upgrade`, touched},
-		"older monitor, once set up": {func(c *scene) { c.pair().lossless().s[1].OlderMonitor = true }, dropIn, "earlier release"},
-		"trusted_lock_users":         {func(c *scene) { c.pair().cfg.TrustedLockUsers = []string{"maxscale"} }, "Stop MaxScale", touched},
-		"foreign holder":             {func(c *scene) { c.pair().s[0].ForeignHolder = true }, "Stop MaxScale", touched},
+		"trusted_lock_users": {func(c *scene) { c.pair().cfg.TrustedLockUsers = []string{"maxscale"} }, "Stop MaxScale", touched},
+		"foreign holder":     {func(c *scene) { c.pair().s[0].ForeignHolder = true }, "Stop MaxScale", touched},
 		"no state table": {func(c *scene) { c.pair().cfg.Operations.StateSchema = config.NoStateSchema },
 			"Set state_schema", touched},
 		"maintenance": {func(c *scene) { c.pair().s[1].Maintenance = true }, "s2 is in maintenance. Without", touched},

@@ -45,7 +45,7 @@ var aloneMutants = []mutant{
 	{"alone: an explicit wait holds", test{sim, "TestPairWaits"}, []edit{
 		{alonePolicy, `case policy.NoAcknowledger != "" &&`, "case false &&"},
 	}},
-	{"alone: not beside an older monitor", test{sim, "TestPairWaits"}, []edit{
-		{alonePolicy, "return s.OlderMonitor", `return ""`},
+	{"alone: not beside a MaxScale", test{sim, "TestPairWaits"}, []edit{
+		{alonePolicy, "return s.ForeignMonitor", `return ""`},
 	}},
 }

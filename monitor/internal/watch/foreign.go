@@ -8,9 +8,9 @@ import (
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 )
 
-// olderMonitor is the value of Snapshot.OlderMonitor. It outlasts the sight of that monitor, which often vanishes together with
+// foreignMonitor is the value of Snapshot.ForeignMonitor. It outlasts the sight of that monitor, which often vanishes together with
 // the server on its host, and may be promoting that server on the other side of a partition.
-type olderMonitor struct {
+type foreignMonitor struct {
 	text string
 	// absent is true if every server has shown since absentSince that no such monitor is connected.
 	absent      bool
@@ -18,30 +18,23 @@ type olderMonitor struct {
 }
 
 // after returns what is known after a tick. The rosters are nil, or in the order of the servers.
-func (o olderMonitor) after(s *snapshot.Snapshot, rosters []presence.Roster, trustedUsers []string) olderMonitor {
-	switch text := olderInSight(s.Rows, rosters, trustedUsers); {
+func (f foreignMonitor) after(s *snapshot.Snapshot, rosters []presence.Roster, trustedUsers []string) foreignMonitor {
+	switch text := foreignInSight(s.Rows, trustedUsers); {
 	case text != "":
-		return olderMonitor{text: text}
-	case o.text == "" || !seesAllMonitors(s, rosters):
-		return olderMonitor{text: o.text}
-	case !o.absent:
-		return olderMonitor{text: o.text, absent: true, absentSince: s.Now}
-	case s.Now-o.absentSince < s.Timing.Settle:
-		return o
+		return foreignMonitor{text: text}
+	case f.text == "" || !seesAllMonitors(s, rosters):
+		return foreignMonitor{text: f.text}
+	case !f.absent:
+		return foreignMonitor{text: f.text, absent: true, absentSince: s.Now}
+	case s.Now-f.absentSince < s.Timing.Settle:
+		return f
 	}
-	return olderMonitor{}
+	return foreignMonitor{}
 }
 
-func olderInSight(rows []locks.Row, rosters []presence.Roster, trustedUsers []string) string {
+func foreignInSight(rows []locks.Row, trustedUsers []string) string {
 	if len(trustedUsers) > 0 {
 		return "a MaxScale may be running (trusted_lock_users)"
-	}
-	for _, r := range rosters {
-		for _, p := range r.Peers {
-			if p.IgnoresAlone() {
-				return "the monitor " + p.Name + " runs an earlier release"
-			}
-		}
 	}
 	for i := range rows {
 		if h := rows[i].ServerLock.Holder; rows[i].Peer == locks.PeerNoLockstep && h.Trusted && !h.Former {
