@@ -2,15 +2,15 @@ package presence
 
 import "strconv"
 
-// Beside its record, a monitor holds up to five locks about its server list. Older versions hold the first three, or none.
+// Beside its record, a monitor holds up to five locks about its server list.
 //
 //	MARKER_cID_l        it announces a list
 //	MARKER_cID_lDIGEST  which list that is
 //	MARKER_cID_f        it follows the list that is stored on the servers
-//	MARKER_cID_v        it announces the addresses too
+//	MARKER_cID_v        it announces the addresses too, which only release 0.11.0 reads
 //	MARKER_cID_vDIGEST  the full digest of the list
 //
-// A passive monitor holds them too, without a slot, so that lockstepctl can tell it from an older version, and a rebuild
+// A passive monitor holds them too, without a slot, so that lockstepctl can tell it from another program, and a rebuild
 // from a client. A monitor's lasting side connection holds only the third.
 
 // FollowsLock is an SQL expression for the name of the third of them, given one for the connection ID.
@@ -22,12 +22,9 @@ func Watches(marker string) string {
 	return "(IS_USED_LOCK(CONCAT('" + marker + "_c',ID,'_l'))<=>ID OR IS_USED_LOCK(" + FollowsLock(marker, "ID") + ")<=>ID)"
 }
 
-// WorksWith is an SQL condition: the connection with an ID, which is an SQL expression, announces the list with these digests.
-func WorksWith(marker, id, digest, fullDigest string) string {
-	holds := func(suffix string) string {
-		return "(IS_USED_LOCK(CONCAT('" + marker + "_c'," + id + ",'" + suffix + "'))<=>" + id + ")"
-	}
-	return "(" + holds("_v"+fullDigest) + " OR " + holds("_l"+digest) + " AND NOT " + holds("_v") + ")"
+// WorksWith is an SQL condition: the connection with an ID, which is an SQL expression, announces the list with this full digest.
+func WorksWith(marker, id, fullDigest string) string {
+	return "(IS_USED_LOCK(CONCAT('" + marker + "_c'," + id + ",'_v" + fullDigest + "'))<=>" + id + ")"
 }
 
 // listBits is how many digits of a peer's answer are about its list.

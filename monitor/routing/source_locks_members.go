@@ -115,7 +115,7 @@ func (l *lockServers) newer(ctx context.Context, db *sql.DB, holder locks.Holder
 	var announced bool
 	if err == nil {
 		id := strconv.FormatUint(holder.ConnectionID, 10)
-		err = db.QueryRowContext(ctx, "SELECT "+presence.WorksWith(s.names.Marker, id, list.Digest(), list.FullDigest())).Scan(&announced)
+		err = db.QueryRowContext(ctx, "SELECT "+presence.WorksWith(s.names.Marker, id, list.FullDigest())).Scan(&announced)
 	}
 	if !announced {
 		return members.List{}, fmt.Errorf("version %d of the stored server list is not followed: %w", list.Version, cmp.Or(err, errNotAnnounced))

@@ -44,7 +44,7 @@ type List struct {
 	Version uint64 `json:"version"`
 	// Servers are sorted by name.
 	Servers []Member `json:"servers"`
-	// Former are the voters of the previous version. Only earlier releases use them, and change no list that lacks them.
+	// Former is stored by releases up to 0.11.0, and kept when their list is copied. Nothing uses it.
 	Former []string `json:"former,omitempty"`
 	// Lost are the former members that lockstepctl recover has left out. Monitors fence them until they are added again.
 	Lost []Member `json:"lost,omitempty"`
@@ -81,11 +81,10 @@ func (l List) With(m Member) List {
 	return next
 }
 
-// Without returns the next version, which lacks one member. A voter must lose its vote in an earlier version,
-// so that the former voters of every list are still its members.
+// Without returns the next version, which lacks one member. A voter must lose its vote in an earlier version.
 func (l List) Without(name string) List {
 	named := func(m Member) bool { return m.Name == name }
-	return List{Version: l.Version + 1, Servers: slices.DeleteFunc(slices.Clone(l.Servers), named), Former: l.Voters(),
+	return List{Version: l.Version + 1, Servers: slices.DeleteFunc(slices.Clone(l.Servers), named),
 		Lost: slices.DeleteFunc(slices.Clone(l.Lost), named)}
 }
 

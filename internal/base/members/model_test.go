@@ -3,7 +3,6 @@ package members
 import (
 	"fmt"
 	"math/bits"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,8 +19,7 @@ const (
 )
 
 type modelList struct {
-	version        uint8
-	voters, former uint8
+	version, voters uint8
 }
 
 type modelCopy struct {
@@ -52,9 +50,6 @@ func (l modelList) expand() List {
 	out.Version = uint64(l.version)
 	for i := range modelServers {
 		out.Servers = append(out.Servers, Member{Name: serverName(i), Votes: int(l.voters >> i & 1)})
-		if l.former>>i&1 == 1 {
-			out.Former = append(out.Former, serverName(i))
-		}
 	}
 	expanded[l] = out
 	return out
@@ -64,9 +59,6 @@ func compact(l List) modelList {
 	out := modelList{version: uint8(l.Version)}
 	for i, m := range l.Servers {
 		out.voters |= uint8(m.Votes) << i
-		if slices.Contains(l.Former, m.Name) {
-			out.former |= 1 << i
-		}
 	}
 	return out
 }
@@ -89,7 +81,7 @@ func (p position) following(who int, held uint8, f func(position)) error {
 		f(p)
 		return nil
 	}
-	want := modelList{m.list.version + 1, m.list.voters ^ 1<<((2*who+int(m.list.version))%modelServers), m.list.voters}
+	want := modelList{m.list.version + 1, m.list.voters ^ 1<<((2*who+int(m.list.version))%modelServers)}
 	if want.version > modelVersions {
 		want = modelList{}
 	}

@@ -23,7 +23,6 @@ func TestNextChangeNeedsNoFormerMajority(t *testing.T) {
 	current := decode[List]([]byte(`{"version":4,"servers":[{"name":"a","address":"a:3306","votes":1},` +
 		`{"name":"b","address":"b:3306","votes":1},{"name":"c","address":"c:3306","votes":1,"added":true}],"former":["a","b"]}`))
 	want := current.With(Member{Name: "b", Address: "b:3306", State: Leaving})
-	require.Equal(t, []string{"a", "b", "c"}, want.Former, "earlier releases change no list that lacks them")
 	propose := func(cs Copies) (chosen List) {
 		var p Proposer
 		for range 3 {

@@ -44,7 +44,7 @@ const (
 	// Attach makes an added server a replica, and Seed first copies the data to one that is empty.
 	Attach Action = "attach"
 	Seed   Action = "seed"
-	// AddWitness is Add for a witness. An earlier release, which would make it a replica, refuses the unknown action.
+	// AddWitness is Add for a witness.
 	AddWitness Action = "add_witness"
 	// AddDrained is Add for a replica that gets no readers. If the server is a member, it only sets that drain.
 	AddDrained Action = "add_drained"
@@ -80,7 +80,7 @@ type Request struct {
 // Forecast says why the primary monitor would refuse a request to add, move or remove a server; "" if no reason is known.
 type Forecast func(Request) string
 
-// signedAction is put before the action of a signed request. Lockstep 0.3.0, which could not sign the next list, refuses it.
+// signedAction precedes the action in a signed request of release 0.11.0.
 const signedAction = "signed "
 
 // Status is the primary monitor's answer to the last request, and what the change in progress waits for.
@@ -261,9 +261,6 @@ func (t Table) Write(have, want Copy) (statements []string) {
 	listRank := want.List.Rank
 	if least := t.ListRank(listRank.Version); least.Above(listRank) {
 		listRank = least
-	}
-	if id.Keyed() {
-		request.Action = signedAction + request.Action
 	}
 	addList(rowList, have.List.Rank, listRank, want.List.Value)
 	add(t.promiseRow(), have.Promise, want.Promise, []byte("null"))

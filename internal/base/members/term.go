@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// termSpan is the number of versions in a term. Lockstep 0.3.0 knows no terms, and sees only a higher version.
+// termSpan is the number of versions in a term.
 const termSpan = 1_000_000
 
 // Term is zero until lockstepctl recover has stored a list. Every list of a later term outranks all lists that the
@@ -31,7 +31,6 @@ func (l List) Recovered(primary string, survivors []string, now time.Time) List 
 	byName := func(a, b Member) int { return cmp.Compare(a.Name, b.Name) }
 	slices.SortFunc(next.Servers, byName)
 	slices.SortFunc(next.Lost, byName)
-	next.Former = next.Voters()
 	return next
 }
 

@@ -237,7 +237,9 @@ func TestWhichRequestIsServed(t *testing.T) {
 			require.Contains(t, got.Refusal, c.refusal)
 		})
 	}
-	require.NotContains(t, ask(production, add)["request"][2], `"action":"add"`, "Lockstep 0.3.0 would carry it out")
+	released := add
+	released.Action = signedAction + Add
+	require.Equal(t, Add, ask(production, released).found(t, production).Request.Value.Action, "as release 0.11.0 asks")
 }
 
 func TestCopyDoesNotInheritTheIdentity(t *testing.T) {
