@@ -51,20 +51,16 @@ func TestWitness(t *testing.T) {
 	status(healthy)
 	require.Contains(t, succeeds("rolling", daemon, "--dry-run", "--", "true"), "run the program for s3")
 
-	// Earlier releases do not know the role, so the state table must keep the witness in maintenance.
-	const guarded = `SELECT COUNT(*) FROM lockstep.state WHERE name LIKE '%w3' AND value LIKE '%"maintenance":true%'`
 	succeeds("server", "remove", "s3", "--config", u.config)
 	add := slices.Concat([]string{"server", "add", "w3", "--witness", "--address", witness.Addr(), "--config", u.config}, u.login)
 	succeeds(add...)
 	require.Contains(t, succeeds(add...), "w3 is a member already")
 	require.Contains(t, succeeds("server", "list", "--config", u.config), "witness = true")
 	status(healthy)
-	require.Equal(t, "1", u.Primary().MustQuery(t, guarded))
 	succeeds("maintenance", "set", "w3", "--for=1h", daemon)
 	status("^WARNING .*w3 is in maintenance")
 	succeeds("maintenance", "clear", "w3", daemon)
 	status(healthy)
-	require.Equal(t, "1", u.Primary().MustQuery(t, guarded))
 
 	for _, command := range []string{"rejoin", "reset-replication"} {
 		require.Contains(t, ctl(t, command, "w3", "--force", "--dry-run", daemon).stderr, "is a witness")

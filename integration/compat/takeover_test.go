@@ -94,7 +94,7 @@ func requireWitnessAndCommitDelay(t *testing.T, c *testdb.Cluster, d *binaries.D
 	await(t, d, "it leads and keeps the witness", func(v monitor.View) bool { return leads(v) && hasWitness(v) })
 }
 
-// hasWitness holds if w4 is a witness, and the maintenance that is stored for earlier releases is not taken for an operator's.
+// hasWitness holds if w4 is a witness, and the maintenance that a release has stored for it is not taken for an operator's.
 func hasWitness(v monitor.View) bool {
 	if !hasVoters("s1", "s2", "s3", "w4")(v) {
 		return false

@@ -29,7 +29,7 @@ type Member struct {
 	State          State  `json:"state,omitempty"`
 	// Added is false for the servers of the file from which the first list was made, until one is moved.
 	Added bool `json:"added,omitempty"`
-	// Witness is true for a server that only votes. Earlier releases ignore the field, so its Promotion is must_not.
+	// Witness is true for a server that only votes. Its Promotion is must_not.
 	Witness bool `json:"witness,omitempty"`
 }
 

@@ -7,8 +7,7 @@ import (
 )
 
 // A witness only votes. To every rule that uses or changes a server, it is a server in maintenance with the promotion rule
-// must_not. That is also how releases without the role see it. The role adds that this state is healthy, and that no
-// command ends it.
+// must_not. The role adds that this state is healthy, and that no command ends it.
 
 // IsWitness reports whether a server is a witness. It must be configured as one, and must not have had the cluster's data.
 // The two settings that the role implies are not enough: a replica that is down or not yet seeded can have them too.

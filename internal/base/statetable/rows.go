@@ -96,7 +96,7 @@ type Override struct {
 	Promotion   string `json:"promotion,omitempty"`
 	// Terms are those of the maintenance.
 	Terms Terms `json:"maintenance_terms,omitzero"`
-	// ForWitness is true if Maintenance is set only so that earlier releases leave a witness alone.
+	// ForWitness marks a Maintenance that is no operator's. Releases up to 0.11.0 store one for each witness of the stored list.
 	ForWitness bool `json:"for_witness,omitempty"`
 	// DrainExpected is true if Drain is meant to last, like a drain in the configuration. Earlier releases see an ordinary drain.
 	DrainExpected bool `json:"drain_expected,omitempty"`
