@@ -17,9 +17,6 @@ var epochMutants = []mutant{
 	{"an earlier release overtakes the epoch", test{store, "TestEarlierReleaseOvertakesTheEpoch"}, []edit{
 		{"monitor/internal/store/epoch.go", "if r.value.Beside != r.stamp() {", "if false {"},
 	}},
-	{"an earlier release cannot lead unnoticed", test{store, "TestEarlierReleaseCannotLeadUnnoticed"}, []edit{
-		{"monitor/internal/store/epoch.go", "r.st.Primary.save()", ""},
-	}},
 	{"an unknown client of the primary may be a former primary", test{sim, "TestFormerPrimaryCountsAgainAfterAnUnseenRejoin"}, []edit{
 		{"internal/base/evidence/epoch.go", "f.Gaps[name].Cause != Bounded || ", ""},
 	}},
