@@ -17,7 +17,7 @@ import (
 // read these names, which must therefore stay as they are. Those of a handover begin with the configuration lock's
 // name, so that only candidates with the same servers and timing take part.
 //
-//	MARKER_pID     connection ID is a candidate that gives signals, which those up to 0.6.0 do not
+//	MARKER_pID     connection ID is a candidate that has given signals, which it does not on a slow connection
 //	MARKER_lID     connection ID leads
 //	MARKER_iID_N   bit N of its identity
 //	CONFIG_sN      one of a few slots, which show that there are other candidates

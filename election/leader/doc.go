@@ -18,7 +18,7 @@
 //
 // Otherwise a new leader first waits until its predecessor's lease must have ended. With the defaults, the first leader
 // starts after 10 s, and a takeover needs up to about 12 s after a crash and 20 s after a freeze. The same wait applies
-// if the old or the new leader is of release 0.6.0 or earlier, or is more than about 200 ms from a majority of the servers.
+// if the old or the new leader is more than about 200 ms from a majority of the servers.
 // A leader that loses its majority has at least 1.5 s to stop.
 //
 // # Limits
@@ -83,7 +83,7 @@ package leader
 //  5. A later holder waits as usual, and the heir's lease ends first.
 //
 // An inherited vote is thus as good as a settled vote, and the heir can hand over in turn. The argument needs nothing from
-// other candidates but the settling time, so it also holds beside a candidate that knows no handover.
+// other candidates but the settling time, so it also holds beside a candidate that gives no signals.
 //
 // # Who leads
 //

@@ -42,7 +42,7 @@ func ExampleElector_Status() {
 				return
 			case "": // an election is under way, or too few servers answer
 			case leader.Unnamed:
-				log.Print("the leader runs an earlier release")
+				log.Print("the leader is too far from the servers to say who it is")
 			}
 		}
 	}

@@ -91,18 +91,18 @@ func TestOtherExitsKeepTheWait(t *testing.T) {
 func TestRunLingersOnlyForASuccessor(t *testing.T) {
 	for name, c := range map[string]struct {
 		follower func(*candidate)
-		old      bool
+		mute     bool
 		limit    time.Duration
 	}{
-		"has left":    {follower: func(f *candidate) { f.stop(); require.NoError(t, <-f.result) }, limit: 2 * minPause},
-		"is of 0.6.0": {follower: func(*candidate) {}, old: true, limit: 2 * minPause},
+		"has left": {follower: func(f *candidate) { f.stop(); require.NoError(t, <-f.result) }, limit: 2 * minPause},
+		"is mute":  {follower: func(*candidate) {}, mute: true, limit: 2 * minPause},
 		"hangs": {
 			follower: func(f *candidate) { f.w.locked(func() { f.hang = time.Minute }) }, limit: 2*defaultInterval + defaultInterval/16,
 		},
 	} {
 		t.Run("the follower "+name, func(t *testing.T) {
 			virtual(t, func(t *testing.T, w *world) {
-				leader, follower := w.pair(false, c.old)
+				leader, follower := w.pair(false, c.mute)
 				c.follower(follower)
 				began := w.now()
 				leader.stop()
@@ -147,7 +147,7 @@ func TestFollowersKnowTheLeader(t *testing.T) {
 		time.Sleep(defaultInterval)
 		require.Empty(t, b.Status().Leader+c.Status().Leader, "a candidate that is settling does not lead")
 		_, took := w.awaitLeader()
-		require.GreaterOrEqual(t, took+3*defaultInterval, defaultSettle, "a leader of 0.6.0 does not hand over")
+		require.GreaterOrEqual(t, took+3*defaultInterval, defaultSettle, "a mute leader does not hand over")
 		time.Sleep(defaultInterval + defaultInterval/4)
 		require.Equal(t, []string{b.identity, b.identity}, []string{b.Status().Leader, c.Status().Leader})
 		w.locked(func() { c.cut = [3]bool{true, true} })
@@ -171,8 +171,8 @@ func TestNeverTwoLeadersAcrossHandovers(t *testing.T) {
 		w.roundTrip = 40 * time.Millisecond
 		var leaders, overlaps, quick atomic.Int32
 		var endedAt atomic.Int64
-		start := func(old bool) *candidate {
-			return w.startAs(election.MajorityOfAll, old, func(ctx context.Context) error {
+		start := func(mute bool) *candidate {
+			return w.startAs(election.MajorityOfAll, mute, func(ctx context.Context) error {
 				overlaps.Add(leaders.Add(1) - 1)
 				if w.now()-time.Duration(endedAt.Load()) < 2*defaultInterval {
 					quick.Add(1)
@@ -188,7 +188,7 @@ func TestNeverTwoLeadersAcrossHandovers(t *testing.T) {
 			leader, _ := w.awaitLeader()
 			leader.stop()
 			if i := slices.Index(all, leader); i >= 0 {
-				all[i] = start(leader.old)
+				all[i] = start(leader.mute)
 			}
 			for range rng.IntN(5) {
 				time.Sleep(time.Duration(rng.IntN(1500)) * time.Millisecond)

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/util/redact"
 )
 
-// Unnamed is the [Status.Leader] while candidates without an identity hold the majority, as those of release 0.6.0 and
-// earlier do. Such a candidate does not show whether it leads yet, or is still waiting to.
+// Unnamed is the [Status.Leader] while the majority is held by a candidate that gives no signals, because its connections
+// are too slow. Such a candidate does not show whether it leads yet, or is still waiting to.
 const Unnamed = "(unnamed)"
 
 // maxIdentity is in bytes. It has room for a host name of 63 characters and a process ID.

@@ -25,7 +25,7 @@ var exhaustive = flag.Bool("exhaustive", false, "go through the large models too
 // restarts, and never has to notice. Signals do not depend on any connection: a claim and a grant can be read at any
 // later time, or never. A late answer is a prompt one that is used late, or that proves less.
 //
-// A candidate of 0.6.0 has the same election.Step, and neither claims nor grants. Ages are capped where they no longer
+// A mute candidate has the same election.Step, and neither claims nor grants. Ages are capped where they no longer
 // make a difference, so the search ends.
 const (
 	maxNodes, maxServers = 4, 3
@@ -70,7 +70,7 @@ type vote struct {
 
 // node is one candidate.
 type node struct {
-	old   bool
+	mute  bool
 	votes [maxServers]vote
 	// lease is how long its function may still run.
 	lease int8
@@ -88,7 +88,7 @@ const pastNonce = maxNodes + 1
 type position [maxNodes]node
 
 type model struct {
-	nodes, old, servers int
+	nodes, mute, servers int
 	// eager candidates prove their votes, count and read grants at the first opportunity. They claim only when a leader can
 	// see the claim at once, and end only after they have left. Any other behaviour only gives a candidate fewer rights,
 	// so this leaves out no overlap, and lets the search reach larger clusters.
@@ -183,8 +183,8 @@ func (v move) String() string {
 }
 
 func (m *model) start() (p position) {
-	for a := range m.old {
-		p[a].old = true
+	for a := range m.mute {
+		p[a].mute = true
 	}
 	return p
 }
@@ -234,7 +234,7 @@ func (m *model) following(p position, f func(position, move)) {
 	f(m.later(p), move{node: -1, what: "a unit of time passes"})
 	for a := range m.nodes {
 		m.voting(p, a, f)
-		if !p[a].old {
+		if !p[a].mute {
 			m.signaling(p, a, f)
 		}
 	}
@@ -298,7 +298,7 @@ func (m *model) voting(p position, a int, f func(position, move)) {
 	}
 	if !m.eager || p[a].leaves {
 		p.withdraw(a)
-		p[a] = node{old: p[a].old}
+		p[a] = node{mute: p[a].mute}
 		f(p, move{a, "is replaced by a new process", 0})
 	}
 }
@@ -369,7 +369,7 @@ func flags(bits ...bool) (packed byte) {
 func (m *model) key(p position) (k key) {
 	order := []int{0, 1, 2, 3}[:m.nodes]
 	for a, n := range p[:m.nodes] {
-		k[a][0] = flags(n.old, n.claims, n.answered, n.granted, n.leaves)<<2 | byte(n.lease)
+		k[a][0] = flags(n.mute, n.claims, n.answered, n.granted, n.leaves)<<2 | byte(n.lease)
 		k[a][1] = byte(n.claimAge<<2 | n.seenAge)
 		for i, v := range n.votes {
 			k[a][2+i] = flags(v.held, v.mine, v.accepted)<<5 | byte(v.since<<3|v.sent)
@@ -485,17 +485,17 @@ func TestHandoverModel(t *testing.T) {
 		paths int
 		large bool
 	}{
-		{model: model{nodes: 3, old: 1, servers: 1}},
+		{model: model{nodes: 3, mute: 1, servers: 1}},
 		{model: model{nodes: 3, servers: 1, eager: true}},
 		{model: model{nodes: 2, servers: 2, eager: true}},
-		{model: model{nodes: 4, old: 1, servers: 3, eager: true}, paths: 1000},
+		{model: model{nodes: 4, mute: 1, servers: 3, eager: true}, paths: 1000},
 		{model: model{nodes: 3, servers: 1}, large: true},
-		{model: model{nodes: 4, old: 1, servers: 1, eager: true}, large: true},
+		{model: model{nodes: 4, mute: 1, servers: 1, eager: true}, large: true},
 		{model: model{nodes: 2, servers: 3, eager: true}, large: true},
-		{model: model{nodes: 3, old: 1, servers: 2, eager: true}, large: true},
-		{model: model{nodes: 4, old: 1, servers: 3, eager: true}, paths: 100_000, large: true},
+		{model: model{nodes: 3, mute: 1, servers: 2, eager: true}, large: true},
+		{model: model{nodes: 4, mute: 1, servers: 3, eager: true}, paths: 100_000, large: true},
 	} {
-		name := fmt.Sprintf("%d candidates, %d of 0.6.0, %d servers, eager %v, %d paths", c.nodes, c.old, c.servers, c.eager, c.paths)
+		name := fmt.Sprintf("%d candidates, %d mute, %d servers, eager %v, %d paths", c.nodes, c.mute, c.servers, c.eager, c.paths)
 		t.Run(name, func(t *testing.T) {
 			if c.large && !*exhaustive {
 				t.Skip("large: make sim-model")

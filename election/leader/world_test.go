@@ -43,8 +43,8 @@ type candidate struct {
 	hang    time.Duration
 	rows    [3]locks.Row
 	session uint64
-	// old is true for a candidate of 0.6.0. shown is nil for a server on which it has no signals.
-	old   bool
+	// mute is true for a candidate that gives no signals. shown is nil for a server on which it has no signals.
+	mute  bool
 	shown [3]*signals
 }
 
@@ -64,7 +64,7 @@ func (w *world) start(mode election.Mode, lead func(context.Context) error) *can
 	return w.startAs(mode, false, lead)
 }
 
-func (w *world) startAs(mode election.Mode, old bool, lead func(context.Context) error) *candidate {
+func (w *world) startAs(mode election.Mode, mute bool, lead func(context.Context) error) *candidate {
 	cfg := Config{Name: "jobs", User: "app", Quorum: mode}
 	for _, name := range serverNames {
 		cfg.Servers = append(cfg.Servers, Server{Address: name})
@@ -75,7 +75,7 @@ func (w *world) startAs(mode election.Mode, old bool, lead func(context.Context)
 	e, err := New(cfg)
 	require.NoError(w.t, err)
 	ctx, stop := context.WithCancel(w.t.Context())
-	c := &candidate{Elector: e, w: w, stop: stop, result: make(chan error, 1), old: old}
+	c := &candidate{Elector: e, w: w, stop: stop, result: make(chan error, 1), mute: mute}
 	w.locked(func() {
 		w.candidates = append(w.candidates, c)
 		c.session = uint64(len(w.candidates))
@@ -161,7 +161,7 @@ func (c *candidate) Do(_ context.Context, actions []backend.Action) []backend.Ou
 
 func (c *candidate) signal(_ context.Context, own signals) []board {
 	boards := make([]board, len(c.rows))
-	if c.old {
+	if c.mute {
 		return boards
 	}
 	c.send(func() {
@@ -194,7 +194,7 @@ func (c *candidate) board(i int, own signals) board {
 	b := board{session: c.session, claimLock: locks.Free}
 	if o := w.owners[i]; o != nil {
 		b.holder, b.identity = o.session, o.identity
-		b.holderSignals, b.holderLeads = !o.old, o.shown[i] != nil && o.shown[i].leads
+		b.holderSignals, b.holderLeads = !o.mute, o.shown[i] != nil && o.shown[i].leads
 	}
 	if o := w.offers[i]; o != nil && o != c {
 		b.offer = o.session

@@ -53,7 +53,7 @@ func (v AlarmView) SharedConcerns(all []Concern) []Concern {
 }
 
 // reportsAsSecondary is OwnConcerns for a fault of the monitors. Only the primary monitor knows whether that alarm has been sent.
-// If there is none, or it is blind to the fault as in release 0.10.0, only the daemon with the fault reports it.
+// If there is none, or its report lacks the fault, only the daemon with the fault reports it.
 func (v AlarmView) reportsAsSecondary(c Concern, leaderless bool) bool {
 	if v.leftToDeputy(c) {
 		return v.daemons.IsDeputy

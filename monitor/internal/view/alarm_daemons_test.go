@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
-// A primary monitor of release 0.10.0 does not report the faults of other daemons.
+// The primary monitor does not report the faults of a daemon that it cannot see.
 func TestUnreportedFaultOfADaemonIsThatDaemonsAlarm(t *testing.T) {
 	own, peer := FaultView{Code: report.CodeReloadFailed, Text: "own"}, FaultView{Code: report.CodeReloadFailed, Text: "peer"}
 	v := AlarmView{&View{Holder: HolderCanFailOver, Faults: []FaultView{own, peer}, reported: &report.Report{}}}

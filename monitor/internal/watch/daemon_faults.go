@@ -99,7 +99,7 @@ func peersOf(rosters []presence.Roster) (peers []presence.Announcement) {
 }
 
 // deputyOf returns the instance of the daemon that reports failed hooks because the primary monitor's alarms reach nobody; zero for
-// none. Every monitor chooses the same: the first with working hooks and the same version, since an older one would stay silent.
+// none. Every monitor chooses the same: the first with working hooks and the same version, as in release 0.11.0.
 func deputyOf(leader string, daemons []presence.Announcement) uint32 {
 	i := slices.IndexFunc(daemons, func(d presence.Announcement) bool { return d.Name == leader && d.Faults.Has(presence.Unheard) })
 	if i < 0 {
