@@ -13,7 +13,7 @@ func TestReleasedLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// releasedLinks are the pages and sections of the manual that the messages, alert rules and deployment files of 0.10.0 name.
+// releasedLinks are the pages and sections of the manual that the messages, alert rules and deployment files of 0.11.0 name.
 const releasedLinks = `
 connect/go-driver.md
 connect/go-driver.md#differences-from-go-sql-drivermysql
@@ -23,13 +23,21 @@ connect/ports.md
 connect/proxies.md
 connect/proxies.md#haproxy
 connect/proxies.md#virtual-ip-address
+design/guarantees.md
+design/killed-commits.md
+design/killed-commits.md#the-go-router
+design/killed-commits.md#the-write-port
+design/promotion.md#first-followers
+operate/backups.md
 operate/certificates.md
+operate/certificates.md#a-new-ca
 operate/certificates.md#the-certificate-of-init
 operate/failover.md#a-primary-that-answers-but-does-not-serve
 operate/healing.md
 operate/healing.md#confirmed-commits
 operate/healing.md#flashback
 operate/healing.md#other-readers-of-the-binary-log
+operate/healing.md#saved-transactions
 operate/maintenance.md
 operate/maintenance.md#a-server-is-down
 operate/maintenance.md#restarting-or-rebooting-a-host
@@ -38,6 +46,7 @@ operate/rebuild.md
 operate/rebuild.md#mysql-the-clone-plugin
 operate/rebuild.md#the-hosts-own-accounts
 operate/throttling.md
+operate/topology.md
 operate/topology.md#adding-and-removing-servers
 operate/topology.md#rebuild-a-server
 operate/tuning.md
@@ -77,6 +86,7 @@ runbooks/replication.md
 runbooks/replication.md#correcting-a-replica
 runbooks/replication.md#disk-low
 runbooks/replication.md#replication-errors
+runbooks/replication.md#rescue-mode
 runbooks/reset.md#relay-logs
 runbooks/split.md
 runbooks/split.md#choosing-between-two-primaries
@@ -86,6 +96,7 @@ setup/containers.md#a-trial-with-compose
 setup/containers.md#kubernetes
 setup/layouts.md
 setup/layouts.md#a-witness-without-data
+setup/layouts.md#two-servers
 setup/migrating.md
 setup/migrating.md#after-the-hand-over
 setup/migrating.md#converting-a-maxscalecnf
@@ -95,10 +106,12 @@ setup/security.md
 setup/security.md#http-access
 setup/security.md#secret-files
 setup/security.md#the-clusters-identity-and-key
+setup/security.md#tls-to-the-servers
 setup/servers.md
 setup/standby.md
 special/ansible.md
 special/filters.md#filtered-rows
+special/load-balancer.md
 special/long-sessions.md#established-connections
 special/moving-replicas.md#moving-a-replica
 special/myisam.md
@@ -106,7 +119,9 @@ special/myisam.md#damaged-tables
 special/myisam.md#one-applier-on-mysql
 special/point-in-time.md
 special/prepare.md
+special/replicating-servers.md
 special/restoring.md#after-restoring-a-backup
 special/server-list.md#adding-a-third-server-to-a-pair
+special/stop-hook.md
 start/production.md
 `

@@ -20,7 +20,7 @@ func TestGoAPI(t *testing.T) {
 	shown := readShownCode(t, root)
 	promised := shown.promised(importPublic(t, root))
 	c := compareAPI(promised, importPublic(t, workingTree))
-	require.Subset(t, c.typeNames(), []string{"monitor.View", "topology.Server", "operation.Policy"})
+	require.Subset(t, c.typeNames(), []string{"view.View", "topology.Server", "operation.Policy"})
 	t.Logf("compared %d names and %d types", len(promised), len(c.successors))
 	requireListed(t, append(c.breaks, lostBuildTags(t, shown)...))
 }
