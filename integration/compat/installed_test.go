@@ -18,7 +18,13 @@ import (
 // install runs init and prepare of one version, and returns the configuration with the timing of the tests and no ports.
 func install(t *testing.T, tree binaries.Tree) (c *testdb.Cluster, config string) {
 	t.Helper()
-	c = testdb.NewCluster(t, 3, testdb.ClusterOptions{Server: testdb.Options{ExtraArgs: testdb.SemiSyncArgs()}})
+	return installOf(t, 3, tree)
+}
+
+// installOf is install for n servers.
+func installOf(t *testing.T, n int, tree binaries.Tree, prepareFlags ...string) (c *testdb.Cluster, config string) {
+	t.Helper()
+	c = testdb.NewCluster(t, n, testdb.ClusterOptions{Server: testdb.Options{ExtraArgs: testdb.SemiSyncArgs()}})
 	c.Primary().MustExec(t, "CREATE USER admin IDENTIFIED BY 'compat-secret'", "GRANT ALL ON *.* TO admin WITH GRANT OPTION")
 	require.NoError(t, c.WaitSync(t.Context()))
 	dir := t.TempDir()
@@ -31,7 +37,7 @@ func install(t *testing.T, tree binaries.Tree) (c *testdb.Cluster, config string
 	config = regexp.MustCompile(`(?m)^(\w+_listen|interval|timeout) *=.*$`).ReplaceAllString(config, "")
 	config = regexp.MustCompile(`(?m)^\[cluster\.main\]$`).ReplaceAllString(config, "$0\ninterval = '400ms'\ntimeout = '3s'")
 	require.NoError(t, os.WriteFile(file, []byte(config), 0o600))
-	ctl("prepare", "--apply", "--config", file, "--drop-ins", dir)
+	ctl(append([]string{"prepare", "--apply", "--config", file, "--drop-ins", dir}, prepareFlags...)...)
 	return c, config
 }
 

@@ -61,6 +61,12 @@ func compareStoredNames(t *testing.T, p pair) {
 		require.Subset(t, slices.Concat(before...), []string{"told", "happened", "start_time", "started_ms", "newest", "disabled",
 			"patience_seconds", "lingering"})
 	}
+	if p.since("0.11.0") {
+		for _, name := range []string{"asynchronous", "spare monitors", "writable starts", "errant changes"} {
+			require.Contains(t, releasedRows, name)
+		}
+		require.Subset(t, slices.Concat(before...), []string{"had", "verification", "checks", "drain_expected", "has_password", "prompt"})
+	}
 	for _, fields := range before {
 		hasAll := func(other []string) bool {
 			return !slices.ContainsFunc(fields, func(field string) bool { return !slices.Contains(other, field) })
