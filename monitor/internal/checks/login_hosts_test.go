@@ -2,7 +2,6 @@ package checks
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -57,13 +56,6 @@ func dumpsOf(user, hosts string) sqlrows.Table {
 	return t
 }
 
-// nativeHashes are what mysql_native_password stores for the passwords of the rig.
-var nativeHashes = map[string]string{
-	"right": "*920018161824B14A1067A69626595E68CB8284CB",
-	"other": "*023494FBCDFBF9C93B6B2663B348A1C4A939B247",
-	"old":   "*CD02AC33DE7D3D2AFEDF5F2BAB51B07CDB499E79",
-}
-
 func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table, error) {
 	if r.hashesDenied && strings.Contains(sql, "authentication_string") {
 		return nil, &mysql.MySQLError{Number: 1143}
@@ -73,13 +65,12 @@ func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table,
 		hosts = r.hostsOnS3
 	}
 	add := func(user, hosts, password string) {
-		hash := fmt.Sprintf("%X", nativeHashes[password])
 		for host := range strings.FieldsSeq(hosts) {
 			unprivileged := "0"
 			if host == r.unprivileged {
 				unprivileged = "1"
 			}
-			users.Rows = append(users.Rows, []*string{&user, &host, new("mysql_native_password"), &hash, new("0"), &unprivileged})
+			users.Rows = append(users.Rows, []*string{&user, &host, new("mysql_native_password"), &password, new("0"), &unprivileged})
 		}
 	}
 	add("repl", hosts, "right")
