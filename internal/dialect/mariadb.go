@@ -118,7 +118,7 @@ func (maria) RepointLingers() bool { return true }
 
 // Hurried implements Dialect.
 func (maria) Hurried(statements ...string) []string {
-	return append(append([]string{mariadb.HurryStop}, statements...), mariadb.StopHurry)
+	return append([]string{mariadb.HurryStop}, statements...)
 }
 
 // StopAwaitsConnect implements Dialect.

@@ -14,8 +14,6 @@ type builder struct {
 	delay uint64
 	// enlist are the servers that start to acknowledge commits when they are repointed.
 	enlist []int
-	// resumes is set for the duties that an interrupted operation has left.
-	resumes bool
 	// startsApplier is set if a repointed server has to apply even though an operator has stopped it.
 	startsApplier bool
 }

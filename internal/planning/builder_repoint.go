@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/base/attach"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/reconcile"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -107,7 +106,6 @@ func (b builder) changeSource(r repointing) (statement, error) {
 		old = b.c.Servers[list[0]]
 	}
 	slowStop, hasChannel := stopIsSlow(s, old), len(s.Replication) > 0
-	hurried := slowStop || r.first.restoresTimeout || b.c.leftStopped(&s, r.channel)
 	before := slices.Concat(r.first.sql, []string{sql.Stop})
 	if b.dismisses(r) {
 		before = slices.DeleteFunc(before, func(sql string) bool { return sql == d.SemiSyncReplicaOn() }) // of a demotion
@@ -116,11 +114,11 @@ func (b builder) changeSource(r repointing) (statement, error) {
 	case r.first.disablesSemiSync && hasChannel:
 		// Disabling semi-sync can fail or take long. By then the server must no longer acknowledge to its old source.
 		stop := []string{d.StopReceiving(r.channel)}
-		if hurried {
+		if slowStop {
 			stop = d.Hurried(stop...)
 		}
 		before = append(stop, before...)
-	case hurried:
+	case slowStop:
 		before = d.Hurried(before...)
 	}
 	before = slices.Concat(before, b.acknowledging(r), attach.RaiseNetTimeout(&s, b.c.Servers, b.p.SilentPrimaryDelay), sql.Position)
@@ -137,13 +135,6 @@ func (b builder) changeSource(r repointing) (statement, error) {
 		stopsReplica: true, disablesSemiSync: r.first.disablesSemiSync, repoints: true, receiveOnly: r.receiveOnly,
 		acknowledges: b.acknowledgesAfter(r), restarts: restarts,
 	}, nil
-}
-
-// leftStopped reports whether Lockstep may have stopped the IO thread of a channel. If that batch was interrupted, its
-// timeout is still shortened, and the repointing ends the record by which a later tick would restore it.
-func (c Cluster) leftStopped(s *topology.Server, channel string) bool {
-	link := reconcile.Channel(s, channel)
-	return link != nil && link.IO != "Yes" && c.ownStop(s.Name) != statetable.NoOwnStop
 }
 
 func replicateFrom(server, source string, change statement) Step {

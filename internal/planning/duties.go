@@ -170,7 +170,6 @@ func (b builder) followAgain(r repointing, link *topology.Replication, d reconci
 		return b.redirect(r, link)
 	}
 	r.first = b.unblockApplier(r.server)
-	r.first.restoresTimeout = b.resumes
 	steps, err := b.repointBesideFeeds(r, link)
 	return append(check, steps...), err
 }

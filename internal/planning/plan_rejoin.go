@@ -340,9 +340,6 @@ func (j *rejoinPlanner) follow(automatic bool) ([]Step, error) {
 	b, s := j.b, j.s
 	b.enlist = b.joining(j.i).Enlist
 	first := b.demoteSemiSync(s)
-	// The restart of an IO thread is not listed in Stopped.
-	onlyApplies := j.link != nil && j.link.IO == "No" && j.link.SQL == "Yes"
-	first.restoresTimeout = onlyApplies || slices.Contains(j.c.Stopped, s.Name)
 	sql, enlists := attach.AcceptOwn(&s, &j.primary, first.acknowledges)
 	first = first.then(preamble{sql: sql, acknowledges: enlists})
 	if automatic && j.lacksOnlyLogin() {
@@ -373,7 +370,7 @@ func (j *rejoinPlanner) restartReceiver(b builder, first preamble) ([]Step, erro
 	}
 	d := dialect.Of(j.s)
 	start := statement{
-		sql:   slices.Concat(first.sql, b.acknowledging(r), d.Hurried(d.StartReceiving(r.channel))),
+		sql:   slices.Concat(first.sql, b.acknowledging(r), []string{d.StartReceiving(r.channel)}),
 		async: true, disablesSemiSync: first.disablesSemiSync,
 		tookEffect: func(s topology.Server) bool { return !ioStopped(r.channel)(s) },
 	}

@@ -95,7 +95,7 @@ func TestSwitchoverPrintsTheAppliedPositionOfAFeed(t *testing.T) {
 		require.NotContains(t, plan.String(), "restart external channels")
 
 		// Another monitor derives the steps from the intent.
-		lanes, err := builder{planner: newPlanner(c.withPrimary("s2"), policy()), resumes: true}.lanes(plan.intent, plan.intent.Duties)
+		lanes, err := builder{planner: newPlanner(c.withPrimary("s2"), policy())}.lanes(plan.intent, plan.intent.Duties)
 		require.NoError(t, err)
 		for _, st := range slices.Concat(plan.Steps, slices.Concat(lanes...)) {
 			require.NotContains(t, st.Statement, "'feed'")

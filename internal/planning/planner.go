@@ -52,14 +52,12 @@ type preamble struct {
 	sql []string
 	// disablesSemiSync is set if it turns the primary side of semi-sync off, acknowledges if it turns the replica side on.
 	disablesSemiSync, acknowledges bool
-	// restoresTimeout is set if an interrupted batch may have left the timeout of a hurried stop shortened.
-	restoresTimeout bool
 }
 
 func (p preamble) then(next preamble) preamble {
 	return preamble{
 		sql: slices.Concat(p.sql, next.sql), disablesSemiSync: p.disablesSemiSync || next.disablesSemiSync,
-		acknowledges: p.acknowledges || next.acknowledges, restoresTimeout: p.restoresTimeout || next.restoresTimeout,
+		acknowledges: p.acknowledges || next.acknowledges,
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
-	"github.com/lockstep-ha/lockstep/internal/base/workload"
 	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -83,7 +82,7 @@ func (r *Run) Lingering(c Cluster, own func(server string) uint64) []Call {
 			continue
 		}
 		d := dialect.Of(s)
-		statements := []string{workload.KillBatch(d, u.connection)}
+		statements := []string{d.Kill(u.connection)}
 		if len(s.Replication) == 1 && !u.receiveOnly && !c.receiveOnly(c.Index(u.server), &s.Replication[0]) {
 			// It waits for the STOP SLAVE. What then only applies whoever is the primary monitor joins again.
 			statements = append(statements, d.StartApplying(s.Replication[0].Name))

@@ -131,8 +131,7 @@ func (r *Run) beginDuties(c Cluster, k keeper, wanted func(reconcile.Duty) bool)
 			due = append(due, d)
 		}
 	}
-	resumes := in.ID != r.Record.ID || len(r.Plan.Steps) == 0
-	lanes, err := builder{planner: newPlanner(c.withPrimary(in.To), r.p), resumes: resumes}.lanes(in, due)
+	lanes, err := builder{planner: newPlanner(c.withPrimary(in.To), r.p)}.lanes(in, due)
 	if err != nil {
 		r.journal.warn(err.Error())
 	}

@@ -112,7 +112,7 @@ func (k *sessionKiller) lingering(ctx context.Context, s Servers, server string,
 func (k *sessionKiller) killAll(ctx context.Context, s Servers, server string, d dialect.Dialect, list []clientSession) error {
 	b := batch{size: batchMost}
 	for _, c := range list {
-		b.statements = append(b.statements, c.kill(d))
+		b.statements = append(b.statements, d.Kill(c.id))
 	}
 	var ended, not []string
 	var lost error
@@ -146,15 +146,6 @@ func (k *sessionKiller) killAll(ctx context.Context, s Servers, server string, d
 type clientSession struct {
 	id  uint64
 	who string
-	// runsBatch is set for a monitor's connection that executes replication statements.
-	runsBatch bool
-}
-
-func (c clientSession) kill(d dialect.Dialect) string {
-	if c.runsBatch {
-		return workload.KillBatch(d, c.id)
-	}
-	return d.Kill(c.id)
 }
 
 // sessions lists connections. unseen says why those of accounts that may write through a role are

@@ -99,7 +99,7 @@ func (f forceReadOnly) send(x *execution) result {
 	}
 	var kills []string
 	for _, c := range a.doomed {
-		kills, st.serverWait = append(kills, c.kill(f.commits)), f.serverWait+killWait
+		kills, st.serverWait = append(kills, f.commits.Kill(c.id)), f.serverWait+killWait
 	}
 	st.sql = slices.Concat(kills, st.sql)
 	res := st.request(x, f.retryIfHeldUp)

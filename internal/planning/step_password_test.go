@@ -117,7 +117,7 @@ func TestNextMonitorSendsARefusedPassword(t *testing.T) {
 		f := newFake(t, server(1), replica(2, 1))
 		c := cluster(server(1), replica(2, 1, loginAs("repl"), link(refusedLogin), received(x.received)))
 		duty := reconcile.Duty{Server: "s2", Task: reconcile.Confirm, HasPassword: true}
-		steps, err := builder{planner: newPlanner(c, policy()), resumes: true}.dutySteps(reconcile.Intent{To: "s1"}, duty)
+		steps, err := builder{planner: newPlanner(c, policy())}.dutySteps(reconcile.Intent{To: "s1"}, duty)
 		require.NoError(t, err)
 		run := Start("op-1", Plan{Kind: operation.Switchover, To: "s1"}, policy(), Request{}, f)
 		require.Equal(t, x.want, run.poll(t.Context(), c, f, &lane{steps: steps, followUp: true}).status, name)

@@ -124,7 +124,7 @@ func onlyKilledStops(found []workload.Pending) bool {
 // spared, because stopping it would discard the relay log. So are the clients of a former primary, whose commits may be waiting.
 func (e endPending) toKill(x *execution, found []workload.Pending) (list []clientSession) {
 	for _, p := range found {
-		list = append(list, clientSession{id: p.ID, who: p.String(), runsBatch: true})
+		list = append(list, clientSession{id: p.ID, who: p.String()})
 	}
 	s, round, keep := x.server(), x.lane.attempt.rounds, x.run.sessions.keep
 	if round == 0 || s.Writable() || len(s.Replication) == 0 {

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/lockstep-ha/lockstep/internal/base/workload"
-	"github.com/lockstep-ha/lockstep/internal/dialect/mariadb"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -67,13 +66,4 @@ func TestPendingStatementsAreReadWithoutATemporaryTable(t *testing.T) {
 	f.rule(rule{sql: workload.AllStatements, answer: hanging("Killed", "STOP SLAVE ''")})
 	require.False(t, failOverBeside(f, "s3", "").Ended())
 	require.Contains(t, strings.Join(f.log, "\n"), "s3: KILL")
-}
-
-// Without a state table, the next monitor does not know of a batch that this one has killed.
-func TestKillOfABatchRestoresTheStopTimeout(t *testing.T) {
-	t.Parallel()
-	f := newFake(t, silentCluster()...)
-	f.frozen, f.server("s3").Replication[0].IO = true, "No"
-	failOverBeside(f, "s3", "STOP SLAVE ''")
-	require.Contains(t, f.log, "s3: "+brief("KILL SOFT CONNECTION 7;"+mariadb.HurryStop+";"+mariadb.StopHurry))
 }

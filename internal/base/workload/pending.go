@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-ha/lockstep/internal/dialect"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 )
 
@@ -72,12 +71,6 @@ func StaysWritable(tables []sqlrows.Table) bool {
 		}
 	}
 	return slices.Contains([]string{"0", "OFF"}, tables[1].Row(0).String("read_only"))
-}
-
-// KillBatch returns the statements that kill a monitor's replication batch. A killed batch does not restore the timeout of a
-// hurried stop, so these statements do: the monitor may stop before it can send any more.
-func KillBatch(d dialect.Dialect, connection uint64) string {
-	return strings.Join(append([]string{d.Kill(connection)}, d.Hurried()...), ";")
 }
 
 // StillExecuting describes the first of a server's pending statements.

@@ -83,8 +83,6 @@ var (
 	l1WaitingCommits  = exempt("L1", "waiting-commits", 3.5, 7.5)
 	l1Detached        = exempt("L1", "detached-replica", 9, 0)
 	l1Interrupted     = exempt("L1", "no-state-table", 0, 0.25)
-
-	n1Interrupted = exempt("N1", "no-state-table", 0, 1.75)
 )
 
 // pairCeilings replace those of installed clusters in the sweeps of pairLayouts.

@@ -189,8 +189,9 @@ func (c *cluster) finished(t *testing.T, kind operation.Kind) (out []string) {
 		if !m.reaches(s) {
 			continue
 		}
-		out = append(out, fmt.Sprintf("primary=%t former=%t follows=%t read_only=%t semi_sync=%v event=%s promotion_sql=%t kill_timeout=%d blocked=%t differs=%t",
-			s == p, s.index == 0, s.follows(p), s.readOnly, s.semi, s.duties.event, s.duties.promotions > 0, s.killConn,
+		out = append(out, fmt.Sprintf(
+			"primary=%t former=%t follows=%t read_only=%t semi_sync=%v event=%s promotion_sql=%t blocked=%t differs=%t",
+			s == p, s.index == 0, s.follows(p), s.readOnly, s.semi, s.duties.event, s.duties.promotions > 0,
 			s.blocker != nil, s.undoing.unverified || s.backup == nil && s.follows(p) && s.differs(p)))
 	}
 	slices.Sort(out)

@@ -265,7 +265,6 @@ func TestPromotionBehindARelay(t *testing.T) {
 	c.rest()
 	c.offered(t, successor, "after the failover")
 	require.True(t, relay.follows(successor))
-	require.Equal(t, 5, successor.killConn)
 }
 
 // A new monitor cannot know whether the unreachable half of a pair has been made the primary.

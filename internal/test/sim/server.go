@@ -30,7 +30,6 @@ type session struct {
 	got    bool // @lockstep_got
 	// foundWritable is true if the server was writable before the session's fence.
 	foundWritable bool
-	kill          int // @lockstep_kill
 	// waitingQuery is @lockstep_waiting, and waitingGroup the size of its commit group.
 	waitingQuery, waitingGroup int
 	onEnd                      func(why string)
