@@ -35,6 +35,8 @@ type write struct {
 	shutDown bool
 	// stranded is set once a failover has replaced its server.
 	stranded bool
+	// deposed is set if a monitor's failover did that before the server had restarted.
+	deposed bool
 	// direct is set where the client has a connection of before, and asks no view.
 	direct bool
 	// empty is set for the transaction with which a monitor releases commits. The checker treats it like any other.

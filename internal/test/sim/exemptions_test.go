@@ -14,7 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// tally counts the exemptions that the runs of one kind of cluster have needed.
+const guaranteesPage = "../../../docs/design/guarantees.md"
+
+// openSection is the part of that page that lists the causes.
+var openSection = regexp.MustCompile(`(?s)### Open failures.*?\n## `)
+
+// tally counts the exemptions that the runs of one kind of cluster have needed, and the open failures that they have met.
 type tally struct {
 	kind    string
 	ceiling func(exemption) float64
@@ -40,10 +45,21 @@ func (t *tally) add(seed uint64, s Stats) {
 	}
 }
 
+func (t *tally) addOpen(seed uint64, names ...string) {
+	for _, name := range names {
+		key := exemption{rule: openRule, name: name}.String()
+		t.seeds[key] = append(t.seeds[key], seed)
+	}
+}
+
 // report prints the counts, and returns those that their ceilings do not allow in a sweep of so many seeds.
 func (t *tally) report(w io.Writer, swept int) (exceeded []string) {
-	fmt.Fprintf(w, "exemptions in %d runs of %s clusters (see docs/design/guarantees.md):\n", t.runs, t.kind)
-	for _, e := range exemptions {
+	fmt.Fprintf(w, "exemptions and open failures in %d runs of %s clusters (see docs/design/guarantees.md):\n", t.runs, t.kind)
+	limited := slices.Clone(exemptions)
+	for _, c := range causes {
+		limited = append(limited, c.exemption)
+	}
+	for _, e := range limited {
 		seeds, ceiling := t.seeds[e.String()], t.ceiling(e)
 		if len(seeds) > 0 {
 			fmt.Fprintf(w, "%8d  %-24s seeds %v\n", len(seeds), e, seeds[:min(len(seeds), 3)])
@@ -68,7 +84,7 @@ func TestDocsMatchChecker(t *testing.T) {
 		for _, file := range files {
 			text, err := os.ReadFile(file)
 			require.NoError(t, err)
-			for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1) {
+			for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(openSection.ReplaceAllString(string(text), ""), -1) {
 				found = append(found, strings.Join(m[1:], " "))
 			}
 		}
@@ -76,16 +92,15 @@ func TestDocsMatchChecker(t *testing.T) {
 		slices.Sort(found)
 		return slices.Compact(found)
 	}
-	const page = "../../../docs/design/guarantees.md"
 	sources, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	require.Equal(t, find(`\.fail\("([A-Z]\d)"`, sources...), find(`(?m)^\| \*\*([A-Z]\d)\*\* \|`, page), "invariants")
+	require.Equal(t, find(`\.fail\("([A-Z]\d)"`, sources...), find(`(?m)^\| \*\*([A-Z]\d)\*\* \|`, guaranteesPage), "invariants")
 
 	var declared, documented []string
 	for _, e := range exemptions {
 		declared = append(declared, e.String())
 	}
-	for _, row := range find("(?m)^\\| `([a-z-]+)` \\| ([A-Z]\\d(?:, [A-Z]\\d)*) \\|", page) {
+	for _, row := range find("(?m)^\\| `([a-z-]+)` \\| ([A-Z]\\d(?:, [A-Z]\\d)*) \\|", guaranteesPage) {
 		name, rules, _ := strings.Cut(row, " ")
 		for rule := range strings.SplitSeq(rules, ", ") {
 			documented = append(documented, rule+" "+name)
@@ -93,7 +108,7 @@ func TestDocsMatchChecker(t *testing.T) {
 	}
 	require.ElementsMatch(t, declared, documented, "exemptions")
 
-	unprepared := find(`(?s)### Only on clusters that are not prepared(.*?)###`, page)[0]
+	unprepared := find(`(?s)### Only on clusters that are not prepared(.*?)###`, guaranteesPage)[0]
 	for _, e := range exemptions {
 		require.Equal(t, e.unprepared, strings.Contains(unprepared, "| `"+e.name+"` |"), e.String())
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -128,14 +129,24 @@ func sweep(t *testing.T, seeds int, layout string) {
 				if *installedFlag && !s.Options.isInstalled() {
 					continue
 				}
-				r := runSeed(s)
+				r, d := runDiagnosed(s)
 				ended := runs.Add(1)
 				mu.Lock()
 				if ended%5000 == 0 {
 					t.Logf("%d runs, violations: %d", ended, len(broken)) // the run may be cut off
 				}
-				if r.Violation != nil {
-					broken = append(broken, fmt.Sprintf("run %d, seed %d: %v (prepared: %t)", n+1, s.Seed, r.Violation, s.Options.prepared()))
+				counts := other
+				if s.Options.isInstalled() {
+					counts = installed
+				}
+				switch {
+				case r.Violation == nil:
+				case d.objection == "":
+					t.Logf("seed %d, open failure %v: %v", s.Seed, d.names(), r.Violation)
+					counts.addOpen(s.Seed, d.names()...)
+				default:
+					broken = append(broken, fmt.Sprintf("run %d, seed %d: %v (prepared: %t; %s)",
+						n+1, s.Seed, r.Violation, s.Options.prepared(), d.objection))
 					t.Log(broken[len(broken)-1])
 					if len(broken) >= *mostFlag || *stopFlag {
 						next.Store(1 << 62)
@@ -144,11 +155,7 @@ func sweep(t *testing.T, seeds int, layout string) {
 				simulated += r.Length
 				checks += r.Checks
 				sum.add(r.Stats)
-				if s.Options.isInstalled() {
-					installed.add(s.Seed, r.Stats)
-				} else {
-					other.add(s.Seed, r.Stats)
-				}
+				counts.add(s.Seed, r.Stats)
 				mu.Unlock()
 			}
 		})
@@ -177,16 +184,6 @@ func sweep(t *testing.T, seeds int, layout string) {
 	t.Log("\n" + b.String())
 	slices.Sort(broken)
 	require.Empty(t, broken, "replay one with -seed")
-}
-
-// runSeed reports a panic as a violation, so that a sweep names the seed and continues.
-func runSeed(s Script) (r Result) {
-	defer func() {
-		if p := recover(); p != nil {
-			r = Result{Violation: &Violation{Rule: "panic", Text: fmt.Sprint(p)}}
-		}
-	}()
-	return Run(s, false)
 }
 
 // TestSwitchoverTargetIsStartedAgain: its monitor has ended, and the server carries out the first of the
@@ -223,6 +220,8 @@ func replay(t *testing.T, s Script) {
 	if r.Violation == nil {
 		return
 	}
+	_, d := runDiagnosed(s)
+	t.Logf("in a sweep: %s", cmp.Or(d.objection, "counted as "+strings.Join(d.names(), " and ")))
 	short := Shrink(s, *shrinkFlag)
 	again := Run(short, false)
 	require.NotNil(t, again.Violation)

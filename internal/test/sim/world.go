@@ -21,6 +21,8 @@ type world struct {
 	keep   bool // keep the trace, not only its checksum
 	failed *Violation
 	ended  bool
+	// onFail, unless nil, sees every violation, including those after the first.
+	onFail func(rule, format string, args []any)
 }
 
 // Violation is a broken invariant.
@@ -165,6 +167,9 @@ func (w *world) logf(format string, args ...any) {
 }
 
 func (w *world) fail(rule, format string, args ...any) {
+	if w.onFail != nil {
+		w.onFail(rule, format, args)
+	}
 	if w.failed == nil {
 		w.failed = &Violation{Rule: rule, At: w.now, Text: fmt.Sprintf(format, args...)}
 		w.logf("VIOLATION %s: %s", rule, w.failed.Text)
