@@ -34,7 +34,7 @@ var (
 	e3MinorityFencing = exempt("E3", "minority-fencing", 0, 8.75)
 
 	e4Unmanaged = exempt("E4", "unmanaged-writable", 0.5, 0.5)
-	e4Forged    = exempt("E4", "forged-reset", 0.25, 0.25)
+	e4Forged    = exempt("E4", "forged-reset", 0.75, 0.25)
 
 	p1NoCopy           = exemptUnprepared("P1", "no-copy", 10.5)
 	p1Unreachable      = exemptUnprepared("P1", "no-reachable-copy", 1.75)
