@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/monitor"
+	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
 const readLock = "FLUSH TABLES WITH READ LOCK"
@@ -74,7 +75,19 @@ func (c *cluster) dump(s *server, d time.Duration, locks bool) {
 	if locks {
 		c.w.after(time.Second, func() { c.backUp(s, d-time.Second) })
 	}
-	c.w.after(d, func() { c.replicate(s) })
+	c.w.after(d, func() {
+		if c.failingOver() {
+			s.resumedInFailover = c.w.now
+		}
+		c.replicate(s)
+	})
+}
+
+func (c *cluster) failingOver() bool {
+	m := c.leader()
+	return m != nil && slices.ContainsFunc(m.Operations(), func(r operation.Record) bool {
+		return r.Kind == operation.Failover && r.EndedAt == nil
+	})
 }
 
 func probesWriteLock(sql string) bool {

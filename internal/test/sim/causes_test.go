@@ -31,6 +31,7 @@ func openCauseUnprepared(name string, ceiling float64, explains func(failure) bo
 var causes = []cause{
 	openCause("no-proof", 0.25, 0.1, failure.lacksProof),
 	openCause("added-again", 0.1, 0.1, failure.addedAgain),
+	openCause("resumed-in-failover", 0.1, 0.1, failure.resumedInFailover),
 	openCause("empty-after-reset", 0.1, 0.1, failure.emptyAfterReset),
 	openCause("unrecorded-promotion", 0.1, 0.1, failure.unrecordedPromotion),
 	openCause("restart-beside-detached", 0.1, 0, failure.restartBesideDetached),
@@ -86,6 +87,17 @@ func (f failure) wasLeaving(s *server) bool {
 		}
 	}
 	return false
+}
+
+// resumedInFailover: a backup has started its replica's SQL thread again during a failover, and the thread has applied nothing newer.
+func (f failure) resumedInFailover() bool {
+	if !f.is("L1", saysNotJoined) {
+		return false
+	}
+	s := f.servers[0]
+	onlyApplierStopped := len(s.links) == 1 && s.links[0].io && !s.links[0].sql && s.links[0].errno == 0
+	appliedSince := slices.ContainsFunc(s.data.rows, func(w *write) bool { return w.at > s.resumedInFailover })
+	return s.resumedInFailover > 0 && onlyApplierStopped && !appliedSince
 }
 
 // emptyAfterReset: a replaced primary has rows from before a reset, and has logged nothing since.

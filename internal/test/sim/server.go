@@ -199,6 +199,8 @@ type server struct {
 	sets           gtidSets
 
 	undoing undoing
+	// resumedInFailover is when a backup last started its SQL thread again during a failover.
+	resumedInFailover time.Duration
 	// newestDump counts the connections that replicas have made.
 	newestDump uint64
 	// rotations is one less than the number of the binary log.
