@@ -139,7 +139,9 @@ func (f failure) crashDuringFlashback() bool {
 		return false
 	}
 	primary, replica := f.published, f.c.partner(f.published)
-	hasRemoved := slices.ContainsFunc(f.writes, func(w *write) bool { return f.truncated[w.gtid] && replica.stores(w) && !primary.keeps(w) })
+	hasRemoved := slices.ContainsFunc(f.writes, func(w *write) bool {
+		return f.truncated[w.gtid] && replica.stores(w) && !primary.keeps(w)
+	})
 	return primary.truncated && hasRemoved && f.c.halfRebuilt(replica) && !replica.gutted
 }
 
