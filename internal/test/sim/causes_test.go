@@ -56,7 +56,7 @@ const (
 	saysNotOffered = "does not offer the recorded primary"
 )
 
-// lacksProof: MySQL's crash recovery has committed a part of the surplus before a failover had replaced the server.
+// lacksProof: MySQL's crash recovery has committed a part of the surplus, and no monitor that knew the server had replaced it before.
 func (f failure) lacksProof() bool {
 	if !f.is("L1", saysNotHealed) || !f.c.opt.MySQL {
 		return false

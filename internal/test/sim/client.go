@@ -35,7 +35,7 @@ type write struct {
 	shutDown bool
 	// stranded is set once a failover has replaced its server.
 	stranded bool
-	// deposed is set if a monitor's failover did that before the server had restarted.
+	// deposed is set if that was before the server had restarted, and the monitor had once reached the server.
 	deposed bool
 	// direct is set where the client has a connection of before, and asks no view.
 	direct bool
