@@ -38,9 +38,13 @@ test test-slow test-checks test-selected test-all demo: export GOFLAGS := -gcfla
 RUNNER = $(GO) run ./internal/test/suite/runner -go '$(GO)' $(if $(PARALLEL),-parallel $(PARALLEL)) $(if $(TESTTIMEOUT),-timeout $(TESTTIMEOUT))
 RUNNER += $(if $(FAILFAST),-failfast) $(addprefix -except ,$(EXCEPT))
 
+# Without PACKAGES, 'make test' is for a newcomer. The gate runs what it leaves out.
+SERVERS = integration
+QUICK = -except internal/test/suite/slow.txt -except internal/test/suite/simulation.txt -servers '$(SERVERS)'
+
 .PHONY: test
 test: setup ## run the unit tests, a few simulated runs, and real failovers; needs only MariaDB; RACE=1 adds the race detector
-	$(RUNNER) -core $(if $(RACE),-race) $(or $(PACKAGES),-except internal/test/suite/slow.txt -except internal/test/suite/simulation.txt)
+	$(RUNNER) -core $(if $(RACE),-race) $(or $(PACKAGES),$(QUICK))
 
 .PHONY: test-slow
 test-slow: setup ## run the core tests of the manual, the deployment files and the tests' own tools

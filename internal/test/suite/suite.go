@@ -1,5 +1,5 @@
 // Package suite divides the tests into the core suite, which needs only MariaDB, and the extended suite,
-// which 'make test-all' adds. 'make test' runs the core suite without the packages in slow.txt and simulation.txt.
+// which 'make test-all' adds. 'make test' runs the quick part of the core suite.
 // Within a suite, the tests on real servers run after all others.
 //
 // 'go test' runs the core suite, and 'go test -run' runs the matching tests of both suites.

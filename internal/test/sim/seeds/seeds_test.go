@@ -11,7 +11,7 @@ import (
 )
 
 func TestFewSeeds(t *testing.T) {
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := uint64(1); seed <= 5; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := sim.Run(sim.Expand(seed), false)

@@ -39,6 +39,7 @@ func run() error {
 	flag.BoolVar(&r.core, "core", false, "run only the core suite")
 	flag.BoolVar(&r.race, "race", false, "use the race detector")
 	flag.BoolVar(&r.failFast, "failfast", false, "start no server if a test without servers has failed")
+	flag.StringVar(&r.serversOf, "servers", "", "start real servers only for the tests of this directory")
 	flag.IntVar(&r.parallel, "parallel", 6, "how many tests on real servers run at once")
 	flag.DurationVar(&r.timeout, "timeout", 30*time.Minute, "the time limit of one test process")
 	modules := flag.String("modules", "", "the directories of further modules, separated by spaces")

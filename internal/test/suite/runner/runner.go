@@ -17,6 +17,7 @@ type runner struct {
 	core, race bool
 	listed     bool // a list names the tests
 	failFast   bool
+	serversOf  string // unless empty, the only directory whose tests on real servers run
 	parallel   int
 	timeout    time.Duration
 	root, work string
@@ -38,6 +39,9 @@ func (r *runner) runAll(ctx context.Context, packages []job) error {
 	if r.core || r.listed {
 		atOnce = runtime.GOMAXPROCS(0)
 	}
+	if r.core && !r.race { // these tests wait for half of their time
+		atOnce *= 2
+	}
 	results, err := r.runJobs(ctx, "packages", packages, atOnce)
 	if err != nil {
 		return err
@@ -48,7 +52,9 @@ func (r *runner) runAll(ctx context.Context, packages []job) error {
 			r.printf("--- a package has failed, so no test runs on real servers\n")
 			return r.report(results, nil)
 		}
-		deferred = append(deferred, res.deferred...)
+		if r.serversOf == "" || res.matches(r.serversOf) {
+			deferred = append(deferred, res.deferred...)
+		}
 	}
 	onServers, err := r.runJobs(ctx, "tests on real servers", deferred, r.parallel)
 	if err != nil {

@@ -178,6 +178,14 @@ func TestFailFastStartsNoServer(t *testing.T) {
 	require.Equal(t, []string{"slow", "slow-server"}, runs)
 }
 
+func TestServersOfOneDirectory(t *testing.T) {
+	for dir, want := range map[string][]string{"...": {"slow", "slow-server"}, "elsewhere": {"slow"}} {
+		runs, output, err := runFixture(t, &runner{serversOf: dir}, "slow-server", "slow")
+		require.NoError(t, err, output)
+		require.Equal(t, want, runs, dir)
+	}
+}
+
 func TestListAndItsExceptionCoverEveryTestOnce(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "list")
 	require.NoError(t, os.WriteFile(file, []byte("some TestA\nwhole *"), 0o600))
