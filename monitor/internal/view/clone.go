@@ -27,7 +27,7 @@ func (v View) clone() View {
 }
 
 func (s *ServerView) unshare() {
-	s.State, s.NotFollowing = slices.Clone(s.State), slices.Clone(s.NotFollowing)
+	s.State, s.Uncounted, s.NotFollowing = slices.Clone(s.State), slices.Clone(s.Uncounted), slices.Clone(s.NotFollowing)
 	s.Expected = slices.Clone(s.Expected)
 	s.LockHeld, s.LockOwner = ClonePointer(s.LockHeld), ClonePointer(s.LockOwner)
 	s.PrimaryLockHeld, s.PrimaryLockOwner = ClonePointer(s.PrimaryLockHeld), ClonePointer(s.PrimaryLockOwner)

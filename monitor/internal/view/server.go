@@ -53,6 +53,8 @@ type ServerView struct {
 	SemiSync *SemiSyncView `json:"semi_sync,omitempty"`
 	// Connections counts the clients of all daemons' ports.
 	Connections int `json:"connections"`
+	// Deprecated: Uncounted is always empty, because every daemon announces its connections.
+	Uncounted []string `json:"uncounted,omitempty"`
 	// NotFollowing are the daemons that do not apply the same drain and maintenance settings yet.
 	NotFollowing []string `json:"not_following,omitempty"`
 	// ProbeAgeMS is how old the last answer is; -1 for never answered.
