@@ -82,7 +82,12 @@ func (l *life) mailsSince(t testing.TB, since time.Time) (mails []mail) {
 // countMails checks the mails of all events so far, because a hook may run after its event has ended.
 func (l *life) countMails() {
 	l.t.Helper()
-	var needless []string
+	needless := l.needlessMails()
+	require.Empty(l.t, strings.Join(needless, "\n"), "%d needless mails", len(needless))
+}
+
+func (l *life) needlessMails() (needless []string) {
+	l.t.Helper()
 	mails := l.mailsSince(l.t, time.Time{})
 	for _, p := range slices.Backward(l.periods) {
 		within := func(m mail) bool { return !m.Time.Before(p.began) }
@@ -105,7 +110,7 @@ func (l *life) countMails() {
 		}
 		mails = slices.DeleteFunc(mails, within)
 	}
-	require.Empty(l.t, strings.Join(needless, "\n"), "%d needless mails", len(needless))
+	return needless
 }
 
 // awaitAllClear keeps the incident of this event apart from that of the next. A secondary that was killed owes nothing.

@@ -45,7 +45,7 @@ func (l *life) startWriters() {
 			time.Sleep(50 * time.Millisecond) // a stopped daemon refuses at once
 			return d.writes, true
 		}
-		options := testdb.WriterOptions{Table: writerTable(i), Every: 100 * time.Millisecond}
+		options := testdb.WriterOptions{Table: writerTable(i), Every: 100 * time.Millisecond, Dial: l.dialGated}
 		l.writers = append(l.writers, testdb.StartWriter(l.t.Context(), port, options))
 	}
 }
@@ -132,6 +132,8 @@ func (l *life) requireIntact() {
 		"SELECT CONCAT('app.', TABLE_NAME) FROM information_schema.TABLES WHERE TABLE_SCHEMA='app' AND TABLE_TYPE='BASE TABLE'"))
 	l.awaitReplicas()
 	// The writers and the event wait during the comparison.
+	l.observer.withheld.Store(true)
+	defer l.observer.withheld.Store(false)
 	locker := l.connect(l.primary.Addr())
 	defer locker.Close()
 	_, err := locker.ExecContext(l.t.Context(), "LOCK TABLES "+strings.Join(tables, " READ, ")+" READ")

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -89,6 +90,10 @@ type life struct {
 	// allStartedAt is when all servers and daemons last began to start anew.
 	allStartedAt time.Time
 
+	observer observer
+	// writersGate is locked to keep the writers of the write ports from sending.
+	writersGate sync.RWMutex
+
 	// What the current event permits: a failover, and the remedy for a primary that has kept unconfirmed commits.
 	mayFailOver, mayNeedRemedy bool
 	// mayFailSwitchover is set if the current event stops servers during a switchover.
@@ -111,9 +116,11 @@ func live(t *testing.T, version, layout string, events []event) {
 	report, err := l.checkHistory()
 	require.NoError(suite.Safety(t), err, report)
 	t.Log(report)
+	l.concludeClaims()
 	for _, d := range l.daemons {
 		l.stop(d) // it runs its remaining hooks first
 	}
+	t.Logf("mails: %d sent, %d needless", len(l.mailsSince(t, time.Time{})), len(l.needlessMails()))
 	l.countMails()
 }
 
@@ -151,6 +158,7 @@ func (l *life) undergo(number int, e event) {
 	l.deployClients()
 	l.requireIntact()
 	l.awaitClients(healthyAt)
+	l.requireTrueClaims()
 	operations := l.operationsSince(began)
 	if !l.mayFailOver {
 		require.Equal(l.t, expected.Name(), l.primary.Name(), "the primary")
@@ -181,6 +189,7 @@ func (l *life) close() {
 		d.kill()
 		binaries.NoPanic(l.t, l.read(d.name+".log"))
 	}
+	l.closeObserver()
 	require.NoError(l.t, l.systemd.Close())
 	for _, s := range l.members() {
 		l.discard(s)

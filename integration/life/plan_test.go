@@ -58,6 +58,7 @@ var round = []event{
 	{name: "crash-myisam", run: (*life).crashWithIndex, myISAM: true, long: true},
 	{name: "frozen-replica", run: (*life).neglectReplica, long: true},
 	{name: "forgotten-lock", run: (*life).neglectLock, long: true},
+	{name: "silent-replica", run: (*life).silenceReplica, long: true},
 }
 
 func namesOf(events []event) (names []string) {

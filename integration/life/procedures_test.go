@@ -38,6 +38,7 @@ func (l *life) create() {
 		l.start(d)
 	}
 	l.startWriters()
+	l.startObserver()
 }
 
 func (l *life) switchOver() {
