@@ -85,6 +85,8 @@ func withoutDaemon(err error) error {
 // writeDiagnoses is the text of explain for a cluster with problems.
 func writeDiagnoses(p *page, e explanation, paragraphs []problems.Paragraph) {
 	switch {
+	case e.Outage != nil && e.Outage.Unconfirmed && e.hasPrimary:
+		p.line("%s: this monitor holds all requests for the primary of cluster %s.", p.paint(red, "Outage"), clean(e.Cluster))
 	case e.Outage != nil && e.Outage.Unconfirmed:
 		p.line("%s: this monitor sees no primary of cluster %s.", p.paint(red, "Outage"), clean(e.Cluster))
 	case e.Outage != nil:

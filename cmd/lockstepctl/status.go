@@ -103,6 +103,8 @@ func statusOf(v monitor.View) statusLine {
 		l.health, l.Text = warnHealth, "the primary is changing, "+up+". "+firstDiagnosis(v)
 	case v.Primary == nil:
 		l.health, l.Text = criticalHealth, "no primary, "+up+". "+firstDiagnosis(v)
+	case v.Outage != nil && v.Outage.Unconfirmed:
+		l.health, l.Text = criticalHealth, "this monitor holds all requests for the primary "+v.Primary.Name+", "+up+". "+firstDiagnosis(v)
 	case level == monitor.HealthCritical:
 		l.health, l.Text = criticalHealth, "writes are blocked on the primary "+v.Primary.Name+", "+up+". "+firstDiagnosis(v)
 	case level == monitor.HealthOK:
@@ -138,13 +140,7 @@ func stateSummary(v monitor.View, level monitor.Health) (text string) {
 
 // serviceSummary says whether writes work, and whether a failover would, in a cluster without an outage.
 func serviceSummary(v monitor.View) string {
-	writes := ", writes continue"
-	for _, f := range v.Faults {
-		if f.Server == v.Primary.Name && problems.Lookup(f.Code).Effect == problems.BarsClients {
-			writes = ", only connected clients can write"
-		}
-	}
-	return writes + map[readiness.State]string{
+	return ", " + v.Service().Writes + map[readiness.State]string{
 		readiness.Ready:    ", a failover would work",
 		readiness.NotReady: ", not ready for a failover",
 		readiness.Unknown:  ", readiness unknown",

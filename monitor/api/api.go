@@ -211,7 +211,10 @@ func (a *api) primary(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	v := m.View()
-	if v.Primary == nil {
+	if service := v.Service(); !service.Offered {
+		if v.Primary != nil {
+			v.Reason = service.Reason
+		}
 		answer(w, http.StatusServiceUnavailable, map[string]any{"primary": nil, "reason": v.Reason})
 		return
 	}

@@ -41,33 +41,54 @@ type verdict struct {
 type check struct {
 	// alone is true where the question makes sense without a server.
 	alone bool
-	ask   func(v monitor.View, s *monitor.ServerView, q question) (bool, string)
+	// parametersNeedServer is true where lag and without_primary would otherwise seem to apply.
+	parametersNeedServer bool
+	ask                  func(v monitor.View, s *monitor.ServerView, q question) (bool, string)
 }
 
 var (
-	checkPrimary   = check{true, isPrimary}
-	checkReadWrite = check{false, isPrimary}
-	checkReplica   = check{false, isReplica}
-	checkReadOnly  = check{false, func(v monitor.View, s *monitor.ServerView, q question) (bool, string) {
-		if ok, why := isPrimary(v, s, q); ok && !problemsOf(v, s).Has(replica.Offline) {
-			return true, why
-		}
-		return isReplica(v, s, q)
-	}}
-	checkHealth   = check{true, isHealthy}
-	checkThrottle = check{true, hasRoom}
+	checkPrimary   = check{alone: true, ask: isPrimary}
+	checkReadWrite = check{ask: isPrimary}
+	checkReplica   = check{ask: isReplica}
+	checkReadOnly  = check{alone: true, parametersNeedServer: true, ask: isReadable}
+	checkHealth    = check{alone: true, ask: isHealthy}
+	checkThrottle  = check{alone: true, ask: hasRoom}
 )
 
 func isPrimary(v monitor.View, s *monitor.ServerView, _ question) (bool, string) {
-	switch {
-	case v.Primary == nil || v.ValidForMS <= 0:
+	switch service := v.Service(); {
+	case v.Primary == nil:
 		return false, "no primary is available"
+	case !service.Offered:
+		return false, "all requests for " + v.Primary.Name + " are held: " + service.Reason
 	case s == nil:
 		return true, v.Primary.Name + " is the primary"
 	case s.Name != v.Primary.Name:
 		return false, fmt.Sprintf("%s is not the primary: %s is", s.Name, v.Primary.Name)
 	}
 	return true, s.Name + " is the primary"
+}
+
+// isReadable answers for the read port if the question names no server.
+func isReadable(v monitor.View, s *monitor.ServerView, q question) (bool, string) {
+	if s == nil {
+		return servesReadPort(v)
+	}
+	if ok, why := isPrimary(v, s, q); ok && !problemsOf(v, s).Has(replica.Offline) {
+		return true, why
+	}
+	return isReplica(v, s, q)
+}
+
+func servesReadPort(v monitor.View) (bool, string) {
+	switch i := slices.IndexFunc(v.Service().Reads, replica.Reads.Admits); {
+	case !slices.ContainsFunc(v.Ports, func(p monitor.PortView) bool { return p.Port == "read" }):
+		return false, "this daemon has no read port: set read_listen, or specify the server, as in /read-only?server=NAME"
+	case i < 0:
+		return false, "no server may be read"
+	default:
+		return true, v.Servers[i].Name + " may be read"
+	}
 }
 
 func isReplica(v monitor.View, s *monitor.ServerView, q question) (bool, string) {
@@ -87,7 +108,7 @@ func isReplica(v monitor.View, s *monitor.ServerView, q question) (bool, string)
 		return false, s.Name + " is in offline_mode"
 	case p.Has(replica.NotReplicating):
 		return false, s.Name + " is not a replica"
-	case v.Primary == nil && !q.orphans:
+	case !q.orphans && !v.Service().Offered:
 		return false, "no primary is available"
 	case q.lag >= 0 && (s.LagMS == nil || replica.LagUnknown(s.LagAtLeast, s.LagSource)):
 		return false, "the lag of " + s.Name + " is not known"
@@ -237,7 +258,8 @@ func readQuestion(r *http.Request, c check) (q question, cluster string, err err
 			return q, "", fmt.Errorf("%q is unknown: use cluster, server, lag and without_primary", key)
 		}
 	}
-	if q.server == "" && (!c.alone || values.Has("server")) {
+	aboutServer := values.Has("server") || c.parametersNeedServer && (values.Has("lag") || values.Has("without_primary"))
+	if q.server == "" && (!c.alone || aboutServer) {
 		return q, "", fmt.Errorf("specify the server, as in %s?server=NAME", strings.TrimSpace(r.URL.Path))
 	}
 	return q, cluster, nil

@@ -89,6 +89,32 @@ func TestChecks(t *testing.T) {
 	}
 }
 
+func TestLastingHoldFailsTheChecksOfThePrimary(t *testing.T) {
+	for _, path := range []string{"/primary", "/v1/clusters/shop/primary", "/read-write?server=s1", "/read-only?server=s1", "/throttle"} {
+		f := shop()
+		h := newRouter(newAPI(fakes(f)))
+		f.view.ReadLeaseMS, f.view.HeldMS = new(int64(0)), f.view.Monitor.Timing.LeaseMS
+		require.Equal(t, 200, codes(t, h, path), path)
+		f.view.HeldMS++
+		require.Equal(t, 503, codes(t, h, path), path)
+		require.Equal(t, 200, codes(t, h, "/readyz"))
+	}
+}
+
+func TestCheckOfTheReadPort(t *testing.T) {
+	f := shop()
+	h := newRouter(newAPI(fakes(f)))
+	require.Equal(t, 503, codes(t, h, "/read-only"), "there is no read port")
+	f.view.Ports = []monitor.PortView{{Port: "read"}}
+	require.Equal(t, 200, codes(t, h, "/read-only?cluster=shop"))
+	require.Equal(t, 400, codes(t, h, "/read-only?lag=5s"), "the read port follows lag_limit")
+	f.view.Primary = nil
+	require.Equal(t, 200, codes(t, h, "/read-only"), "replicas serve without a primary")
+	f.view.Servers = f.view.Servers[:1]
+	require.Equal(t, 503, codes(t, h, "/read-only"))
+	require.Equal(t, 200, codes(t, h, "/readyz"))
+}
+
 // A server that is asked about too rarely is not said to be fine.
 func TestStaleServer(t *testing.T) {
 	f := shop()

@@ -129,6 +129,48 @@ func TestHAProxy(t *testing.T) {
 	becomes("writer/s1", "DOWN")
 }
 
+// The only daemon fails /primary, so that HAProxy falls back to it for the checks of the servers.
+func TestShippedHAProxyFileLeavesAPrimaryWhoseRequestsAreHeld(t *testing.T) {
+	program, f := testdb.Program(t, "haproxy", "haproxy"), shop()
+	daemon := listenAndServe(t, newAPI(fakes(f))).Listener.Addr().String()
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer func() { _ = server.Close() }()
+	shipped, err := os.ReadFile("../../deploy/haproxy/haproxy.cfg")
+	require.NoError(t, err)
+	writer, unused := testdb.FreeAddr(t), testdb.FreeAddr(t)
+	text := strings.NewReplacer("lockstep-a.example.com:8990", daemon, "lockstep-b.example.com:8990", unused, "cluster=main", "cluster=shop",
+		"db1.example.com:3306", server.Addr().String(), "db2.example.com:3306", unused, "db3.example.com:3306", unused,
+		"127.0.0.1:3307", writer, "127.0.0.1:3308", testdb.FreeAddr(t), "8989", strings.TrimPrefix(testdb.FreeAddr(t), "127.0.0.1:"),
+	).Replace(string(shipped))
+	config := filepath.Join(t.TempDir(), "haproxy.cfg")
+	require.NoError(t, os.WriteFile(config, []byte(text), 0o600))
+	cmd := exec.Command(program, "-db", "-f", config)
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+
+	// The server never answers, so a read ends before its deadline only if HAProxy has closed the session.
+	staysOpen := func(c net.Conn) bool {
+		_ = c.SetReadDeadline(time.Now().Add(2 * time.Second)) // longer than three checks
+		_, err := c.Read(make([]byte, 1))
+		return os.IsTimeout(err)
+	}
+	var session net.Conn
+	require.Eventually(t, func() bool {
+		c, err := net.Dial("tcp", writer)
+		if session = c; err != nil {
+			return false
+		}
+		t.Cleanup(func() { _ = c.Close() })
+		return staysOpen(c)
+	}, time.Minute, 100*time.Millisecond)
+
+	f.set(func(v *monitor.View) { v.ReadLeaseMS, v.HeldMS = new(int64(0)), v.Monitor.Timing.LeaseMS })
+	require.True(t, staysOpen(session), "a short hold closes no session")
+	f.set(func(v *monitor.View) { v.HeldMS++ })
+	require.Eventually(t, func() bool { return !staysOpen(session) }, time.Minute, time.Millisecond)
+}
+
 // labelSecond sets the labels of the second server in a new list: others read the old one.
 func labelSecond(v *monitor.View, labels ...string) {
 	v.Servers = slices.Clone(v.Servers)

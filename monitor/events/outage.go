@@ -25,7 +25,7 @@ type outageAlarm struct {
 // outage raises its event if neither a switchover, a failover nor a change of the primary monitor explains the lack of a primary.
 func (b *batch) outage() {
 	v, o := &b.v, &b.d.outage
-	switch lacks := v.Primary == nil && v.Standby == nil || v.Operations.Failed || isDown(v, b.d.primary); {
+	switch lacks := !v.Service().Offered && v.Standby == nil || v.Operations.Failed || isDown(v, b.d.primary); {
 	case !lacks:
 		b.endOutage()
 		*o = outageAlarm{}

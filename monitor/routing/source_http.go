@@ -142,9 +142,7 @@ type daemonAnswer struct {
 }
 
 // usable reports whether statements can be sent to a primary by this answer.
-func (a *daemonAnswer) usable() bool {
-	return a.view.Primary != nil && (a.view.ReadLeaseMS == nil || *a.view.ReadLeaseMS > 0)
-}
+func (a *daemonAnswer) usable() bool { return a.view.Service().PassFor > 0 }
 
 // ask gets the view from the daemon in use, or from another that knows the primary. One that is
 // cut off from the servers answers all the same.

@@ -156,7 +156,7 @@ func (f *freshness) convert(v view.View, at time.Duration) View {
 	if v.Primary != nil {
 		out.Primary, out.Until = v.Primary.Name, at+time.Duration(v.ValidForMS)*time.Millisecond
 		if v.ReadLeaseMS != nil {
-			out.readLeaseEnd = max(at+millis(*v.ReadLeaseMS), 1)
+			out.readLeaseEnd = max(at+v.Service().PassFor, 1)
 		}
 		for _, s := range v.Servers {
 			if s.Name == v.Primary.Name && s.ProbeAgeMS >= 0 {

@@ -143,7 +143,8 @@ var monitorKeys = withRanges([]key{
 	{name: "wait_timeout_floor", kind: kindDuration, def: 5 * time.Second,
 		doc: "Minimum time before a server releases the locks of an unreachable monitor."},
 	{name: "lag_limit", kind: kindDuration, def: 10 * time.Second,
-		doc: "A replica with more lag than this is labelled Lagging; 0s disables the label."},
+		doc: "A replica with more lag than this is labelled Lagging. A primary that may have been replaced serves the read port " +
+			"for this long. 0s disables both limits."},
 
 	{name: "quorum", kind: kindEnum, def: QuorumMajorityOfAll,
 		choices: []string{QuorumNone, QuorumMajorityOfRunning, QuorumMajorityOfAll},

@@ -9,8 +9,7 @@
 // A replica that is behind by an unknown time, as it can be after a daemon's restart, counts as lagging. While there is no
 // primary and no healthy replica, replica.LastResort chooses the least lagging ones, even if a failover has stopped their IO threads.
 //
-// A primary that has lost the majority remains readable only under lossless semi-sync, because it then cannot confirm a write
-// that arrives on the read port. The daemon cannot tell dead replicas from a partition, so that primary may have been replaced.
+// View.Service says which servers get readers, and for how long a primary that may have been replaced still does.
 //
 // # Logins
 //

@@ -138,7 +138,7 @@ func (o *order) closing(now time.Duration) bool {
 func (r routes) passes(t target, now time.Duration, request bool) bool {
 	to := r.targets[t]
 	if request {
-		return now < to.openUntil && !to.frozen(now) && !r.mayBeStale(now)
+		return now < min(to.openUntil, r.holdsFrom) && !to.frozen(now)
 	}
 	return now < to.openUntil || (to.leaving == switchover && now < r.leaseEnd)
 }

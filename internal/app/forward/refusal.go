@@ -29,8 +29,7 @@ func fitted(d monitor.Diagnosis) string {
 }
 
 // publicDiagnosis describes an outage to a remote client, which has not authenticated.
-func publicDiagnosis(v monitor.View) monitor.Diagnosis {
-	reason := publicReason(v)
+func publicDiagnosis(v monitor.View, reason string) monitor.Diagnosis {
 	d := monitor.Diagnosis{Happened: strings.ToUpper(reason[:1]) + reason[1:] + ".", Action: seeExplain}
 	if o := v.Outage; o != nil && !o.Since.IsZero() {
 		d.Means = "Writes have not been possible since " + o.Since.UTC().Format(time.DateTime+" MST") + "."
@@ -39,22 +38,4 @@ func publicDiagnosis(v monitor.View) monitor.Diagnosis {
 		d.Action, d.Command = "An operator can end this:", cause.Command
 	}
 	return d
-}
-
-func publicReason(v monitor.View) string {
-	switch {
-	case v.Drain != nil && v.Drain.Hold:
-		return "a switchover is in progress"
-	case v.Tick == 0:
-		return "the monitor is starting or stopping"
-	case v.Primary != nil: // reported only after this view has expired
-		return "the lease on the primary has expired"
-	case v.Operations.Running != nil:
-		return "a " + string(v.Operations.Running.Kind) + " is in progress"
-	case !reachesQuorum(v):
-		return "the monitor cannot reach a majority of the servers"
-	case v.Operations.Failed:
-		return "the primary has failed and has not been replaced"
-	}
-	return "no monitor publishes a primary"
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-ha/lockstep/election"
 	"github.com/lockstep-ha/lockstep/internal/base/commits"
 	"github.com/lockstep-ha/lockstep/internal/base/replica"
 	"github.com/lockstep-ha/lockstep/monitor"
@@ -55,10 +54,8 @@ type routes struct {
 	targets map[target]route
 	// held is the server that a switchover gives no new work, or empty.
 	held string
-	// latest is the address of the server that was the primary last, or empty.
-	latest string
-	// readLeaseEnd is from when on the write port holds requests and new connections; nil if that is the end of the lease.
-	readLeaseEnd *time.Duration
+	// holdsFrom is from when on the write port holds requests and new connections.
+	holdsFrom time.Duration
 	// leaseEnd is the end of the last lease on a primary, even if it was withdrawn early.
 	leaseEnd time.Duration
 	// reason says why there is no primary. publicReason does so without naming an account or address.
@@ -67,19 +64,18 @@ type routes struct {
 
 // next applies a view that was taken at now or just after.
 func (r routes) next(v monitor.View, now time.Duration) routes {
-	out := routes{targets: map[target]route{}, leaseEnd: r.leaseEnd, reason: v.Reason, publicReason: publicReason(v)}
+	service := v.Service()
+	out := routes{targets: map[target]route{}, holdsFrom: now + service.PassFor, leaseEnd: r.leaseEnd}
+	out.reason, out.publicReason = v.Reason, service.Reason
 	if v.Primary != nil {
-		out.leaseEnd, out.reason = now+millis(v.ValidForMS), out.publicReason
-		if v.ReadLeaseMS != nil {
-			out.readLeaseEnd = new(now + millis(*v.ReadLeaseMS))
-		}
-	} else if len(v.Diagnoses) > 0 {
-		out.reason, out.publicReason = fitted(v.Diagnoses[0]), publicDiagnosis(v).String()
+		out.leaseEnd, out.reason = now+millis(v.ValidForMS), service.Reason
 	}
-	out.latest = latestPrimary(v, r.latest)
-	for _, s := range v.Servers {
+	if !service.Offered && len(v.Diagnoses) > 0 {
+		out.reason, out.publicReason = fitted(v.Diagnoses[0]), publicDiagnosis(v, service.Reason).String()
+	}
+	for i, s := range v.Servers {
 		write := writeRoute(r.targets[target{Write, s.Address}], v, s, now, out.leaseEnd)
-		read := readRoute(r.targets[target{Read, s.Address}], write, v, s, now, out.latest)
+		read := readRoute(r.targets[target{Read, s.Address}], write, v, s, service.Reads[i], now)
 		if v.Drain.Holds(s.Name) {
 			out.held = s.Name
 		}
@@ -104,11 +100,6 @@ func (r routes) next(v monitor.View, now time.Duration) routes {
 	return out
 }
 
-// mayBeStale reports whether a successor of the primary may have confirmed a write.
-func (r routes) mayBeStale(now time.Duration) bool {
-	return r.readLeaseEnd != nil && now >= *r.readLeaseEnd
-}
-
 // writeRoute opens the route to the published primary only. While none is published, connections to the last
 // one are paused instead of cut: a restarted monitor or a new primary monitor usually publishes it again.
 // The same holds for the read-only primary of a switchover, which may be undone.
@@ -127,34 +118,30 @@ func writeRoute(before route, v monitor.View, s monitor.ServerView, now, leaseEn
 	switch {
 	case v.Tick == 0: // the monitor is restarting
 		out.keepUntil = limit
-	case reachesQuorum(v):
+	case v.ReachesQuorum():
 		out.keepUntil = max(out.keepUntil, min(freshUntil(v, s, now), limit))
 	}
 	return out
 }
 
-// readRoute opens the route to a healthy replica or the primary. A server that is neither keeps its
-// connections for a lease, which covers the moment in which a replica is repointed or promoted.
-func readRoute(before, write route, v monitor.View, s monitor.ServerView, now time.Duration, latest string) route {
-	out := route{keepUntil: max(before.keepUntil, write.keepUntil), lastResort: s.LastResort}
-	problems := replica.FromLabels(s.State).ForReaders(s.LastResort) // the route expires when the server becomes stale
+// readRoute opens the route to a server that serves reads. Any other server keeps its connections for a lease,
+// which covers the moment in which a replica is repointed or promoted.
+func readRoute(before, write route, v monitor.View, s monitor.ServerView, reads replica.Reads, now time.Duration) route {
+	out := route{keepUntil: max(before.keepUntil, write.keepUntil), fallback: reads.Primary, lastResort: s.LastResort}
 	switch {
+	case reads.Outdated:
+		return route{}
 	case v.Tick == 0 && before.keepUntil > now:
 		out.keepUntil = now + handoverTime(v)
-	case write.openUntil > now:
-		out.openUntil, out.fallback = write.openUntil, true
-	case stranded(v, s, latest):
-		out.openUntil = freshUntil(v, s, now)
-		out.keepUntil = max(out.keepUntil, out.openUntil)
-		out.fallback = true
-	case problems.HealthyExcept(replica.Draining):
-		out.openUntil = freshUntil(v, s, now)
-		out.keepUntil = out.openUntil
+	case reads.Primary:
+		out.keepUntil = max(out.keepUntil, now+reads.For)
+	case reads.For > 0:
+		out.keepUntil = now + reads.For
 	case v.Drain != nil, v.Operations.Running != nil:
-		out.changingRole = !slices.Contains(s.State, topology.LabelDown)
+		out.changingRole = !reads.Closed && !slices.Contains(s.State, topology.LabelDown)
 	}
-	if problems.Has(replica.Draining | replica.Offline) {
-		out.openUntil, out.changingRole = 0, false
+	if reads.Admits() {
+		out.openUntil = now + reads.For
 	}
 	return out
 }
@@ -162,7 +149,7 @@ func readRoute(before, write route, v monitor.View, s monitor.ServerView, now ti
 // choose returns the target for a new connection: replicas of the site, then other replicas, then the primary, then those of
 // last resort, and among equals the one with the least load, and then with the fewest connections from all daemons.
 func (r routes) choose(port Port, site string, now time.Duration, failed []target, load func(target) int) (best target, ok bool) {
-	if port == Write && r.mayBeStale(now) {
+	if port == Write && now >= r.holdsFrom {
 		return target{}, false
 	}
 	var bestRank []int
@@ -194,11 +181,6 @@ func (to route) tier(site string) int {
 // handoverTime is how long the locks of a vanished monitor can remain, plus the time its successor needs to settle.
 func handoverTime(v monitor.View) time.Duration {
 	return millis(v.Monitor.Timing.WaitTimeoutMS + v.Monitor.Timing.SettleMS)
-}
-
-func reachesQuorum(v monitor.View) bool {
-	t := v.Monitor.Majority
-	return t.Mode == election.None || t.Running >= t.Needed
 }
 
 // freshUntil is when the last answer of a server is a lease old.

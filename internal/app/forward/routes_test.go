@@ -78,58 +78,6 @@ func TestChooseForReads(t *testing.T) {
 	}
 }
 
-func TestReadsOutliveTheMajority(t *testing.T) {
-	alone := func(changes ...change) monitor.View {
-		return view(append([]change{unpublished, minority, func(v *monitor.View) {
-			v.Servers[0].SemiSync = &monitor.SemiSyncView{Primary: true, Lossless: true}
-			v.Servers[1].State = []string{topology.LabelDown}
-			v.Servers[2].State = []string{topology.LabelDown}
-		}}, changes...)...)
-	}
-	rival := func(v *monitor.View) {
-		v.Servers[1].ReadOnly = new(false)
-		v.Servers[1].SemiSync = &monitor.SemiSyncView{}
-	}
-	acknowledgesFor := func(source string) change {
-		return func(v *monitor.View) {
-			v.Servers[2].Source = source
-			v.Servers[2].SemiSync = &monitor.SemiSyncView{Acknowledges: true}
-		}
-	}
-	type views = []monitor.View
-	for name, tc := range map[string]struct {
-		views    views
-		readable bool
-	}{
-		"the replicas are down":       {views{view(), alone()}, true},
-		"the daemon has restarted":    {views{view(restarting), alone()}, true},
-		"published again":             {views{alone(rival), view(), alone()}, true},
-		"semi-sync can fall back":     {views{view(), alone(func(v *monitor.View) { v.Servers[0].SemiSync.Lossless = false })}, false},
-		"it does not answer":          {views{view(), alone(func(v *monitor.View) { v.Servers[0].SemiSync = nil })}, false},
-		"its data is unfit":           {views{view(), alone(func(v *monitor.View) { v.Servers[0].Unfit = "restored" })}, false},
-		"it can confirm writes":       {views{view(), alone(acknowledgesFor("s1"))}, false},
-		"it has restarted":            {views{view(), alone(demoted)}, false},
-		"it is drained":               {views{view(), alone(label(1, topology.LabelDrained))}, false},
-		"a successor was published":   {views{view(promoted), alone()}, false},
-		"a successor was seen":        {views{view(), alone(rival), alone()}, false},
-		"a replica shows a successor": {views{view(), alone(acknowledgesFor("s2"))}, false},
-	} {
-		var r routes
-		var now time.Duration
-		for _, v := range tc.views {
-			now += time.Minute
-			r = r.next(v, now)
-		}
-		open := func(port Port, at time.Duration) bool {
-			_, ok := r.choose(port, "", at, nil, func(target) int { return 0 })
-			return ok
-		}
-		require.Equal(t, tc.readable, open(Read, now), name)
-		require.False(t, open(Read, now+lease), name)
-		require.False(t, open(Write, now), name)
-	}
-}
-
 // After one healthy view, the same view arrives every second.
 func TestWhenConnectionsAreCut(t *testing.T) {
 	const atOnce, never = time.Second, time.Minute

@@ -261,9 +261,6 @@ func (s *session) noRoute(r routes) error {
 	if s.port == Read {
 		return errors.New("no replica is healthy, and the primary is missing or drained. " + seeExplain)
 	}
-	if now := s.f.now(); now < r.leaseEnd && r.mayBeStale(now) {
-		return errors.New("no primary: no replica confirms that the primary has not been replaced. " + seeExplain)
-	}
 	return errors.New("no primary: " + s.disclose(r.reason, r.publicReason))
 }
 

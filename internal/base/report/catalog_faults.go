@@ -72,6 +72,9 @@ var Faults = []Group{
 	{"Monitors", []Entry{
 		{Code: "too_few_servers", Verdict: MayBlock, Traits: FollowsOutage,
 			Doc: "Too few servers answer for a [majority](../runbooks/majority-lost.md)"},
+		{Code: "requests_held", Verdict: Harmless, Traits: Local,
+			Doc: "No replica has confirmed to this monitor for a lease that the primary has not been replaced, so its write port " +
+				"[holds all requests](guarantees.md#stale-reads). Other monitors may serve their clients"},
 		{Code: CodeLastMonitor, Verdict: Harmless, Traits: Notice | OfMonitors | FollowsOutage,
 			Means: "If the last monitor or its host fails, nothing replaces a failed primary or sends an alarm.",
 			Doc: "The cluster has had several monitors that can fail over, and has had [at most " +
@@ -179,8 +182,8 @@ var Faults = []Group{
 		{Code: "write_probe", Verdict: Harmless, Traits: FollowsOutage,
 			Doc: "The probe itself fails, for example because its table is missing or locked"},
 		{Code: "primary_busy", Verdict: MayBlock, Effect: StopsWrites,
-			Doc: "Commits wait behind a [large commit](../operate/tuning.md#large-commits), or for a slow `fsync` of MySQL's " +
-				"binary log"},
+			Doc: "Commits wait behind a [large commit](../operate/tuning.md#large-commits), for a slow `fsync` of MySQL's " +
+				"binary log, or on a stalled primary that cannot be replaced yet"},
 		{Code: "writes_locked", Verdict: MayBlock, Effect: StopsWrites,
 			Means: "The primary has not failed, and is not replaced.",
 			Doc:   "Writes wait for a held or requested [global read lock](../special/backup-locks.md#a-backup-that-blocks-writes)"},

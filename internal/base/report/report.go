@@ -80,6 +80,8 @@ type Outage struct {
 	Command string `json:"command,omitempty"`
 	// Passes is true if the primary monitor is already ending the outage.
 	Passes bool `json:"passes,omitempty"`
+	// Isolated is true if the primary monitor only lacks a read lease. Other monitors may have theirs.
+	Isolated bool `json:"isolated,omitempty"`
 	// Failed is true if the primary has failed. Pending then says why it has not been replaced.
 	Failed  bool   `json:"failed,omitempty"`
 	Pending string `json:"pending,omitempty"`

@@ -17,7 +17,7 @@ type agreement struct {
 	since map[string]time.Duration
 }
 
-// agrees checks A1, every few seconds because views are costly.
+// agrees checks A1 and A2, every few seconds because views are costly.
 func (k *checker) agrees(m *instance) {
 	const period = 2 * time.Second
 	c, before := k.c, m.agreement
@@ -29,12 +29,10 @@ func (k *checker) agrees(m *instance) {
 	if leads > 0 {
 		k.attributes(m)
 	}
-	if leads > 0 || c.opt.Strangers {
-		return
-	}
 	own := m.View()
 	shown := own.WithReport()
-	if shown.Report == nil {
+	k.truthful(m, shown, c.w.now-before.checkedAt > period+m.timing.Lease)
+	if leads > 0 || c.opt.Strangers || shown.Report == nil {
 		return
 	}
 	if shown.Report.Known && own.Holder == monitor.HolderNone {
@@ -107,7 +105,8 @@ func statements(v monitor.View) (out []string) {
 	if r := v.Operations.Running; r != nil {
 		out = append(out, fmt.Sprintf("the %s %s to %s at %q", r.Kind, r.ID, r.To, r.Step))
 	}
-	if v.Health == monitor.HealthCritical {
+	onlyHolds := v.Primary != nil && v.Outage != nil && v.Outage.Unconfirmed // other monitors may have a read lease; see A2
+	if v.Health == monitor.HealthCritical && !onlyHolds {
 		out = append(out, "an outage")
 	}
 	return out

@@ -14,24 +14,43 @@ type readLease struct {
 	until time.Duration
 }
 
+// promisesReads reports whether E4 and E5 must hold in this run.
+func (k *checker) promisesReads() bool {
+	return (k.exclusive() || k.c.opt.installedPair()) && k.c.opt.Mode != election.None
+}
+
+// read checks E5 for a read that a server answers through the write port of a monitor.
+func (k *checker) read(m *instance, s *server) {
+	if !k.promisesReads() {
+		return
+	}
+	k.checks++
+	for _, writer := range k.c.servers {
+		switch w := writer.lastServed; {
+		case w == nil || writer == s || !w.protected() || s.keeps(w):
+		case w.unmanaged || s.opened:
+			k.excuse(e5Unmanaged)
+		case k.forgedDead(s):
+			k.excuse(e5Forged)
+		default:
+			k.c.w.fail("E5", "%s lets a client read from %s, which lacks %s; %s confirmed it %v ago",
+				m.name, s.name, w.gtid, writer.name, k.c.w.now-w.ackedAt)
+		}
+	}
+}
+
 // leased checks E4 when a monitor has gone on.
 func (k *checker) leased(m *instance) {
 	c := k.c
-	p, valid, ok := m.Primary()
-	if !ok || !k.exclusive() && !c.opt.installedPair() || c.opt.Mode == election.None {
+	renewed := m.followView()
+	s := m.port.server
+	if s == nil || !k.promisesReads() {
 		return
 	}
-	s := c.byName(p.Name)
-	if end := m.Now() + valid; end != m.viewEnd || m.ticked != m.leasedAt { // a copy of the view is expensive
-		m.viewEnd, m.leasedAt = end, m.ticked
-		if v := m.View(); v.ReadLeaseMS != nil {
-			until := c.w.now + m.real(time.Duration(*v.ReadLeaseMS)*time.Millisecond)
-			if until > s.readLease.until {
-				s.readLease = readLease{m.name, s.boots, until}
-			}
-		} else if s.failedOver && s.semi.primary {
-			s.readLease = readLease{m.name, s.boots, c.w.now + m.real(valid)}
-		}
+	switch lease := (readLease{m.name, s.boots, m.port.until}); {
+	case !renewed:
+	case m.port.limited && lease.until > s.readLease.until, !m.port.limited && s.failedOver && s.semi.primary:
+		s.readLease = lease
 	}
 	for _, former := range c.servers {
 		if l := former.readLease; former.failedOver && former.up && l.boots == former.boots && c.w.now < l.until {

@@ -188,6 +188,7 @@ func (k *checker) acked(w *write, by *server) {
 		k.unacknowledged(w)
 	}
 	k.oneHistory(w)
+	k.served(w)
 	if w.on == k.turned.from {
 		k.kept(w)
 	}

@@ -39,6 +39,8 @@ type write struct {
 	deposed bool
 	// direct is set where the client has a connection of before, and asks no view.
 	direct bool
+	// passed is set if the write port would have let it through. A program that asks Monitor.Primary needs no read lease.
+	passed bool
 	// empty is set for the transaction with which a monitor releases commits. The checker treats it like any other.
 	empty bool
 	// excuse is the last exemption that was granted for it.
@@ -58,12 +60,25 @@ func (w *write) done(by *server) {
 	w.c.check.acked(w, by)
 }
 
-// client writes from the side of a monitor.
+// client reads and writes from the side of a monitor.
 func (c *cluster) client(i int) {
 	c.w.after(c.opt.WriteEvery/2+time.Duration(c.writes.Int64N(int64(c.opt.WriteEvery))), func() {
 		c.client(i)
+		c.read(i)
 		c.write(i)
 	})
+}
+
+// read has the client at the side of a monitor read once through the write port.
+func (c *cluster) read(i int) {
+	m := c.monitors[i]
+	if m == nil || m.gone || m.off || m.frozen > c.w.now {
+		return
+	}
+	if s := m.portTarget(); s != nil && s.running() && c.net.open(&m.node, &s.node) && c.net.open(&s.node, &m.node) {
+		m.experience.reads.succeed(c)
+		c.check.read(m, s)
+	}
 }
 
 // write has the client at the side of a monitor write once.
@@ -76,7 +91,7 @@ func (c *cluster) write(i int) {
 	if !ok || c.poolIsFull(i, c.byName(p.Name)) {
 		return
 	}
-	c.send(&write{c: c, from: m, sent: c.w.now}, c.byName(p.Name))
+	c.send(&write{c: c, from: m, sent: c.w.now, passed: m.portTarget() != nil}, c.byName(p.Name))
 }
 
 // send has a client write to a server.

@@ -36,6 +36,9 @@ var (
 	e4Unmanaged = exempt("E4", "unmanaged-writable", 0.5, 0.5)
 	e4Forged    = exempt("E4", "forged-reset", 0.75, 0.25)
 
+	e5Unmanaged = exempt("E5", "unmanaged-writable", 0.5, 0.5)
+	e5Forged    = exempt("E5", "forged-reset", 0.75, 0.25)
+
 	p1NoCopy           = exemptUnprepared("P1", "no-copy", 10.5)
 	p1Unreachable      = exemptUnprepared("P1", "no-reachable-copy", 1.75)
 	p1LateReturn       = exemptUnprepared("P1", "late-return", 0.5)

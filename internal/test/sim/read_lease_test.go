@@ -220,9 +220,100 @@ func TestMonitorWithoutReplicasSaysThatItsClientsWait(t *testing.T) {
 		for _, r := range s.replicas {
 			s.net.part(s.beside.name, r.name, s.forever)
 		}
-		s.w.run(s.w.now + 10*time.Second)
-		require.True(t, s.beside.holds())
-		said := fmt.Sprint(s.beside.View().WithReport().Diagnoses)
-		require.Contains(t, said, "clients wait until it reaches a replica", "seed %d", s.seed)
+		until(t, s.cluster, 10*time.Second, 100*time.Millisecond, s.beside.holds)
+		s.w.run(s.w.now + s.beside.timing.Lease - 500*time.Millisecond)
+		short := s.beside.View().WithReport()
+		require.Contains(t, fmt.Sprint(short.Diagnoses), "clients wait until it reaches a replica", "seed %d", s.seed)
+		require.Nil(t, short.Outage, "seed %d", s.seed)
+
+		s.w.run(s.w.now + time.Minute)
+		lasting := s.beside.View().WithReport()
+		require.Contains(t, lasting.Outage.Remedy, "repair the network", "seed %d", s.seed)
+		require.Contains(t, lasting.Alarm.Text, "holds all requests", "seed %d", s.seed)
+		require.Nil(t, s.first.View().Outage, "seed %d", s.seed)
+	})
+}
+
+// The successor of a split pair confirms a write and crashes, and the partition ends soon afterwards. The checker fails a stale read.
+func TestOldPrimaryGetsNoRequestsAfterAShortSplit(t *testing.T) {
+	t.Parallel()
+	twoMonitors := func(o *Options) { o.Monitors = 2 }
+	for name, leaderStays := range map[string]bool{"the leader goes with the successor": false, "the leader stays": true} {
+		eachPair(t, name, []string{"pair"}, twoMonitors, func(t *testing.T, c *cluster, s1, s2 *server) {
+			other, forever := c.leader(), c.w.now+time.Hour
+			old := c.monitors[1-other.index]
+			if leaderStays {
+				old, other = other, old
+			}
+			c.net.part(s1.name, s2.name, forever)
+			c.net.part(old.name, s2.name, forever)
+			c.net.part(other.name, s1.name, forever)
+			until(t, c, time.Minute, 10*time.Millisecond, func() bool { return other.portTarget() == s2 })
+			c.write(other.index)
+			c.pass(200 * time.Millisecond)
+			require.NotNil(t, s2.lastServed)
+
+			s2.crash("crash")
+			c.net.heal()
+			c.pass(2 * time.Minute)
+			require.Nil(t, c.w.failed)
+			for _, m := range c.monitors {
+				require.NotSame(t, s1, m.portTarget(), m.name)
+			}
+		})
+	}
+}
+
+func TestPairServesReadsWhileItsReplicaIsDown(t *testing.T) {
+	t.Parallel()
+	twoMonitors := func(o *Options) { o.Monitors = 2 }
+	eachPair(t, "crash", []string{"pair"}, twoMonitors, func(t *testing.T, c *cluster, s1, s2 *server) {
+		s2.crash("crash")
+		for range 5 {
+			c.pass(10 * time.Second)
+			for _, m := range c.monitors {
+				require.Same(t, s1, m.portTarget(), m.name)
+				require.True(t, m.View().Service().Offered, m.name)
+				c.freeze(m, 2*time.Second) // longer than the read lease
+			}
+		}
+	})
+}
+
+func TestQuietPairReportsItsSilentReplica(t *testing.T) {
+	t.Parallel()
+	quiet := func(o *Options) { o.Monitors, o.WriteEvery = 2, time.Hour }
+	eachPair(t, "freeze", []string{"pair"}, quiet, func(t *testing.T, c *cluster, s1, s2 *server) {
+		s2.freeze(c.w.now + time.Hour)
+		c.pass(5 * time.Second)
+		for _, m := range c.monitors {
+			require.True(t, m.holds(), m.name)
+			require.True(t, m.View().Service().Offered, "a short hold fails no check")
+			require.Zero(t, m.View().Alarm.Number, m.name)
+		}
+		c.pass(time.Minute)
+		for _, m := range c.monitors {
+			v := m.View().WithReport()
+			require.Equal(t, monitor.HealthCritical, v.Health, m.name)
+			require.Contains(t, v.Outage.Text, "lockstepctl recover "+s1.name, m.name)
+			require.False(t, v.Service().Offered, m.name)
+			require.False(t, v.Service().Reads[s1.index].Admits(), m.name)
+			require.Equal(t, m == c.leader(), v.Alarm.Number == 1, "%s: %s", m.name, v.Alarm.Text)
+		}
+	})
+}
+
+// The replica has the lock of the other monitor, and commits go on.
+func TestHoldOfThePrimaryMonitorIsNoOutageElsewhere(t *testing.T) {
+	t.Parallel()
+	twoMonitors := func(o *Options) { o.Monitors = 2 }
+	eachPair(t, "cut", []string{"pair"}, twoMonitors, func(t *testing.T, c *cluster, s1, s2 *server) {
+		leader := c.leader()
+		other := c.monitors[1-leader.index]
+		c.net.part(leader.name, s2.name, c.w.now+time.Hour)
+		c.pass(2 * time.Minute)
+		require.Equal(t, monitor.HealthCritical, leader.View().Health)
+		require.Same(t, s1, other.portTarget())
+		require.Nil(t, other.View().WithReport().Outage)
 	})
 }

@@ -131,6 +131,7 @@ type server struct {
 	operations    map[string]historyRow
 	opened        bool // by its my.cnf, or by a person
 	readLease     readLease
+	lastServed    *write        // the last that it has confirmed to a client of a write port, and that P1 protects
 	revoked       bool          // replaced under silent_primary_delay, and not promoted since
 	failedOver    bool          // replaced by a failover, and not promoted since
 	lastProbed    time.Duration // by the primary monitor, while it was published

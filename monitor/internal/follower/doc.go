@@ -22,8 +22,9 @@
 // The successor of a primary that has stopped does not wait, because the connections to that server are closed. A holder must
 // therefore check that a new connection has not reached the server after a restart. The write port and the router do so.
 //
-// With majority_of_running, servers that are read-only or refuse connections only extend a lease that has not lapsed for long,
-// unless they show the pledge. A successor could otherwise have confirmed writes and stopped again.
+// With majority_of_running, servers that are read-only or refuse connections only extend a lease that has not ended, unless they
+// show the pledge. A successor could otherwise have confirmed writes and stopped again. If all other servers refuse connections, the
+// holder may miss probes for i + 5t/4, because the wait of the first way begins again when a replica has restarted.
 //
 // A holder that cannot see the replication status, such as FromLocks, substitutes the publisher's last use of the primary lock for
 // the first way, provided that it reaches another server too. No wait matches that exactly.

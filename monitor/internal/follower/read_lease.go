@@ -31,6 +31,8 @@ type ReadLease struct {
 	// Limited is false for a primary that is replaced only after the view has expired. The other fields are zero then.
 	Limited bool
 	Until   time.Duration
+	// HeldFrom is from when on clients wait: Until, or later if the process has not named the primary for that long.
+	HeldFrom time.Duration
 	// Again asks for an early observation, to renew the lease in time; zero for none.
 	Again time.Duration
 }
@@ -40,9 +42,11 @@ type ReadLeases struct {
 	channels map[channel]reception
 	// unpublishedAt is, by server, from when on it has been seen without the primary lock.
 	unpublishedAt map[string]time.Duration
-	// server is the primary that this process has named since namedAt, and until is the end of its lease there.
+	// server is the primary that has needed a lease of this process since namedAt, and until is the end of that lease.
 	server         string
 	namedAt, until time.Duration
+	// unrivalledUntil is how soon a server that has refused connections can have restarted and succeeded that primary.
+	unrivalledUntil time.Duration
 }
 
 type channel struct{ replica, source string }
@@ -87,7 +91,7 @@ func (r reception) after(replica *topology.Server, c *topology.Replication) rece
 		received: c.Received, heardAfter: r.heardAfter, heardBefore: r.heardBefore,
 	}
 	changed := next.file != r.file || next.position != r.position || next.heartbeat != r.heartbeat || !next.received.Equal(r.received)
-	if changed || r.sentAt == 0 {
+	if restarted := replica.StartedAt > r.sentAt; changed || restarted || r.sentAt == 0 {
 		next.heardBefore = max(replica.SentAt, replica.DoneAt)
 	}
 	if changed && r.connected && next.connected { // starting or stopping a thread can change the counters too
@@ -101,24 +105,28 @@ func (r reception) after(replica *topology.Server, c *topology.Replication) rece
 func (l *ReadLeases) Renew(s *Sight, p int, published bool) ReadLease {
 	primary, terms := &s.Servers[p], lockconn.ReadLease(s.Timing)
 	if l.server != primary.Name {
-		l.server, l.namedAt, l.until = primary.Name, s.Now, 0
+		l.server, l.namedAt, l.until, l.unrivalledUntil = primary.Name, s.Now, 0, 0
 	}
 	if s.Mode == election.None || len(s.Servers) == 1 || primary.SemiSync.Weakness() != "" {
+		l.namedAt = s.Now
 		return ReadLease{}
 	}
 	l.until = max(l.until, s.attachedAt(p)+terms.Unreplaced)
-	// Without a majority of all servers, a successor may have confirmed writes and stopped again while the lease had lapsed.
-	// A pledge rules that out, because its monitor publishes the primary while it holds every lock.
-	uninterrupted, pledged := l.until != 0 && s.Now-l.until < s.Timing.Lease, s.Now < s.Evidence[primary.Name].PledgedUntil
-	if uninterrupted || pledged || s.Mode == election.MajorityOfAll {
-		l.until = max(l.until, s.othersClosedAt(p)+terms.Unreplaced)
-	}
 	if published {
 		l.until = max(l.until, min(l.unrevokedUntil(s, p), primary.SentAt+terms.Published))
 	}
-	lease := ReadLease{Limited: true, Until: l.until}
-	endsSoon := l.until-s.Now < s.Timing.Interval*5/4
-	endedLongAgo := s.Now-max(l.until, l.namedAt) > s.Timing.Lease
+	// Without a majority of all servers, a successor may have confirmed writes and stopped again as soon as the lease had ended.
+	// A pledge rules that out, because its monitor publishes the primary while it holds every lock.
+	uninterrupted, pledged := s.Now < max(l.until, l.unrivalledUntil), s.Now < s.Evidence[primary.Name].PledgedUntil
+	if uninterrupted || pledged || s.Mode == election.MajorityOfAll {
+		closedAt, allRefuse := s.othersClosedAt(p)
+		l.until = max(l.until, closedAt+terms.Unreplaced)
+		if allRefuse {
+			l.unrivalledUntil = closedAt + terms.Heard
+		}
+	}
+	lease := ReadLease{Limited: true, Until: l.until, HeldFrom: max(l.until, l.namedAt)}
+	endsSoon, endedLongAgo := l.until-s.Now < s.Timing.Interval*5/4, s.Now-lease.HeldFrom > s.Timing.Lease
 	if endsSoon && !endedLongAgo {
 		lease.Again = min(max((l.until-s.Now)/2, terms.Unreplaced/4), s.Timing.Interval)
 	}
@@ -160,20 +168,21 @@ func (s *Sight) attachedAt(p int) time.Duration {
 	return at
 }
 
-// othersClosedAt is the last instant at which all servers but server p are known to have taken no writes.
-func (s *Sight) othersClosedAt(p int) time.Duration {
-	at := s.Now
+// othersClosedAt is the last instant at which all servers but server p are known to have taken no writes. allRefuse is true if
+// none of them ran then.
+func (s *Sight) othersClosedAt(p int) (at time.Duration, allRefuse bool) {
+	at, allRefuse = s.Now, true
 	for i := range s.Servers {
 		sv := &s.Servers[i]
-		switch closed := sv.Up() && sv.ReadOnly == topology.Yes || sv.Evidence == topology.Refused; {
+		switch refuses := sv.Evidence == topology.Refused; {
 		case i == p || sv.SameAs != "":
-		case closed:
-			at = min(at, sv.SentAt)
+		case refuses, sv.Up() && sv.ReadOnly == topology.Yes:
+			at, allRefuse = min(at, sv.SentAt), allRefuse && refuses
 		default:
-			return locks.Unused
+			return locks.Unused, false
 		}
 	}
-	return at
+	return at, allRefuse
 }
 
 // Succession is a promotion by this process while views may still name the former primary.

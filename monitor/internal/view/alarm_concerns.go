@@ -221,6 +221,8 @@ func (v AlarmView) outageGrace() time.Duration {
 	o := &v.Operations
 	gated := o.Paused != "" || o.Blocked != "" || v.Holder == HolderCannotFailOver
 	switch {
+	case v.Monitor.Primary && v.isolated() && v.facts.Supply.Unheard != "": // no failover on this side can end that
+		return time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond
 	case v.mayBeCutOff():
 	case v.Drain != nil, o.Failed && o.Running == nil && gated, v.primaryStalls() && v.facts.Supply.Unheard != "":
 		return time.Duration(v.Monitor.Timing.IntervalMS) * time.Millisecond

@@ -40,9 +40,8 @@ func (v View) believed(now time.Duration) View {
 	v.gap.open = v.gap.open && now < v.gap.closesAt
 	if v.Primary == nil {
 		v.Backlog = BacklogView{LimitMS: v.Backlog.LimitMS}
-	} else if end := v.facts.ReadLease; end != nil && *end < v.facts.Deadline {
-		v.ReadLeaseMS = new(max(*end-now, 0).Milliseconds())
 	}
+	v.measureReadLease(now)
 	if v.Monitor.Primary && v.Monitor.Majority.Mode != election.None && now >= v.facts.Lease {
 		v.dropMajority("the lease on the locks has expired: the monitor has not probed the servers for too long")
 	}
@@ -61,6 +60,14 @@ func (v View) believed(now time.Duration) View {
 		v.facts.Received = Received{Err: report.ErrUnread}
 	}
 	return v
+}
+
+// measureReadLease sets ReadLeaseMS and HeldMS for an instant.
+func (v *View) measureReadLease(now time.Duration) {
+	v.now, v.ReadLeaseMS, v.HeldMS = now, nil, 0
+	if end := v.facts.ReadLease; v.Primary != nil && end != nil && *end < v.facts.Deadline {
+		v.ReadLeaseMS, v.HeldMS = new(max(*end-now, 0).Milliseconds()), max(now-v.facts.HeldFrom, 0).Milliseconds()
+	}
 }
 
 // conclude derives the health, the diagnoses and the outage from the rest of the view.

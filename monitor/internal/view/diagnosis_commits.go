@@ -15,8 +15,7 @@ func (v diagnoser) whyCommitsWait(d *Diagnosis) []FaultView {
 	}
 	waits := "Each commit on " + d.Server + " waits for a replica to acknowledge it"
 	if s := v.server(v.facts.Supply.Unheard); s != nil {
-		d.Happened = s.silence() + ", and may be the primary now."
-		d.Means = waits + ". Two servers cannot tell a failure from a broken network, so " + d.Server + " does not go on alone."
+		d.Happened, d.Means = s.mayHaveTakenOver(), sentences(waits+".", whyNotAlone(d.Server))
 		return nil
 	}
 	idle := v.Operations.Running == nil // an operation is still connecting the replicas that it has chosen

@@ -24,10 +24,12 @@ func (v diagnoser) consequence(outlook string) string {
 		return "The standby may not be fit for a promotion."
 	}
 	writes, but, and := "Writes continue", ", but ", ", and "
-	if Obstacle(v.View, v.Primary.Name).Code != "" {
+	switch v.stop() {
+	case closedToNewClients:
 		writes, but, and = "Only clients that are already connected can write", and, but
-	} else if v.holdsRequests() {
+	case holding:
 		writes, but, and = "This monitor's clients wait until it reaches a replica of "+v.Primary.Name, and, but
+	default:
 	}
 	switch {
 	case v.Readiness.Ready:
@@ -37,9 +39,6 @@ func (v diagnoser) consequence(outlook string) string {
 	}
 	return writes + but + outlook + "."
 }
-
-// holdsRequests reports whether the read lease has ended.
-func (v diagnoser) holdsRequests() bool { return v.ReadLeaseMS != nil && *v.ReadLeaseMS == 0 }
 
 // failoverOutlook says what some blockers do to a failover. It is "" for none, in an outage and in a standby.
 func (v diagnoser) failoverOutlook(blockers ...readiness.Blocker) string {

@@ -27,6 +27,9 @@ func (v diagnoser) outageView(d Diagnosis) *OutageView {
 }
 
 func (v diagnoser) outageBegan() time.Time {
+	if v.isolated() && !v.facts.Outage.Ongoing { // since the last tick
+		return v.TakenAt.Add(v.facts.HeldFrom - v.latest.seenAt)
+	}
 	if v.Primary != nil && v.outageReported() && !v.facts.Outage.Ongoing { // the report has no time
 		return time.Time{}
 	}
@@ -40,7 +43,9 @@ func (v diagnoser) outageBegan() time.Time {
 func (v diagnoser) diagnoseOutage() (Diagnosis, []FaultView) {
 	d, explained := v.outageCause()
 	effect := "Applications have no primary"
-	if v.holdsRequests() {
+	if v.stop() == isolated {
+		effect = "This monitor holds all requests for the primary, including reads"
+	} else if v.holdsRequests() {
 		effect = "Writes are blocked, and so are reads through the write port"
 	} else if v.Primary != nil {
 		effect = "Writes are blocked"
@@ -62,6 +67,9 @@ func (v diagnoser) outageCause() (d Diagnosis, explained []FaultView) {
 	if v.Reason == reasonExpired {
 		return Diagnosis{Code: readiness.CodeNotChecked, Happened: "The monitor has not probed the servers for too long.",
 			Action: "See whether lockstepd is frozen or its host is overloaded."}, nil
+	}
+	if v.stop() == isolated {
+		return v.diagnoseIsolation()
 	}
 	if v.outageReported() {
 		return v.reportedCause()

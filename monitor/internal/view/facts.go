@@ -18,6 +18,8 @@ type Facts struct {
 	Deadline, Lease time.Duration
 	// ReadLease is the instant from which requests for the primary wait; nil if they pass until the deadline.
 	ReadLease *time.Duration
+	// HeldFrom is ReadLease, or later if requests have not been waiting for that long.
+	HeldFrom time.Duration
 	// Pledged is true if the primary shows the pledge, whose name proves that the primary monitor has this monitor's timing.
 	Pledged bool
 	// SettledAt is when a settling monitor may act.

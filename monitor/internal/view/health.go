@@ -16,25 +16,19 @@ const (
 	// HealthWarning is a fault, a server that needs attention, auto_failover that is on and not ready, or the
 	// pause of a switchover that goes to plan. View.Primary is nil during that pause.
 	HealthWarning Health = "warning"
-	// HealthCritical means that no server accepts writes, for any other reason.
+	// HealthCritical means that the clients of this monitor cannot write, for any other reason.
 	HealthCritical Health = "critical"
 )
 
 // HealthOf computes View.Health.
 func HealthOf(v View) Health {
-	if v.Standby != nil {
+	switch stop := v.stop(); {
+	case stop == standingBy:
 		return v.standbyHealth()
-	}
-	if v.switchingOver() {
+	case stop == switchingOver:
 		return HealthWarning
-	}
-	if v.Primary == nil || v.Operations.Failed || v.Operations.awaitsAcknowledger() || v.outageReported() {
+	case stop.isOutage():
 		return HealthCritical
-	}
-	for _, f := range v.Faults {
-		if f.blocksWritesOn(v.Primary.Name) {
-			return HealthCritical
-		}
 	}
 	if len(v.Faults) > 0 || v.hasTroubledServer() || v.failoverBlocked() {
 		return HealthWarning

@@ -51,7 +51,10 @@ func (v *View) critical() bool {
 // switchingOver reports whether the view has no primary only because a switchover goes to plan.
 func (v *View) switchingOver() bool { return v.gap.open && !v.Operations.Failed && !v.outageReported() }
 
-func (v *View) outageReported() bool { return v.reported != nil && v.reported.Outage.Code != "" }
+// outageReported reports whether the primary monitor has an outage that concerns the clients of this monitor too.
+func (v *View) outageReported() bool {
+	return v.reported != nil && v.reported.Outage.Code != "" && (!v.reported.Outage.Isolated || v.isolated())
+}
 
 // uninformed reports whether another monitor leads, and this view lacks its account of an outage.
 func (v *View) uninformed() bool {
@@ -60,5 +63,8 @@ func (v *View) uninformed() bool {
 
 // outageUnconfirmed reports whether other monitors may be serving a primary although this monitor offers none.
 func (v *View) outageUnconfirmed() bool {
-	return v.Primary == nil && (v.uninformed() || v.hasFault("", CodeTooFewServers))
+	if v.Primary != nil {
+		return v.stop() == isolated
+	}
+	return v.uninformed() || v.hasFault("", CodeTooFewServers)
 }

@@ -17,6 +17,8 @@ func DateOutage(v *View, previous *View, now, failedAt time.Duration) {
 		v.facts.Outage = OutageFacts{Since: v.TakenAt, Ongoing: true, FromStart: true}
 	case previous.facts.Outage.Ongoing:
 		v.facts.Outage = OutageFacts{Since: previous.facts.Outage.Since, Ongoing: true, FromStart: previous.facts.Outage.FromStart}
+	case v.isolated():
+		v.facts.Outage = OutageFacts{Since: v.TakenAt.Add(v.facts.HeldFrom - now), Ongoing: true}
 	default:
 		v.facts.Outage = OutageFacts{Since: v.TakenAt.Add(cmp.Or(failedAt, now) - now), Ongoing: true}
 	}

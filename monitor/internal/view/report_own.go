@@ -19,7 +19,7 @@ func OwnReport(v *View) report.Report {
 		var d Diagnosis
 		d, explained = diagnoser{v}.outageCause()
 		r.Outage = report.Outage{Problem: report.Problem{Code: d.Code, Server: d.Server, Text: d.Happened, Remedy: d.Action},
-			Means: d.Means, Command: d.Command, Passes: d.passes, Failed: o.Failed, Pending: o.Pending}
+			Means: d.Means, Command: d.Command, Passes: d.passes, Isolated: v.stop() == isolated, Failed: o.Failed, Pending: o.Pending}
 	}
 	if run := o.Running; run != nil {
 		r.Running = report.Running{ID: run.ID, Kind: string(run.Kind), From: run.From, To: run.To,

@@ -23,9 +23,11 @@ type View struct {
 	ValidForMS int64 `json:"valid_for_ms"`
 	// ReadLeaseMS is for how long from now no other server confirms a write. After that, the write port and the router hold
 	// their requests. It is nil if it is ValidForMS.
-	ReadLeaseMS *int64       `json:"read_lease_ms,omitempty"`
-	Monitor     MonitorView  `json:"monitor"`
-	Servers     []ServerView `json:"servers"`
+	ReadLeaseMS *int64 `json:"read_lease_ms,omitempty"`
+	// HeldMS is for how long ReadLeaseMS has been zero. After a lease, that is an outage.
+	HeldMS  int64        `json:"held_ms,omitempty"`
+	Monitor MonitorView  `json:"monitor"`
+	Servers []ServerView `json:"servers"`
 	// Monitors are the live monitors of the cluster, this one first. Other passive monitors are not listed,
 	// and an older Lockstep or a MaxScale only while it holds the majority.
 	Monitors []PeerView `json:"monitors"`
@@ -66,6 +68,9 @@ type View struct {
 	facts   Facts
 	daemons DaemonFacts
 	gap     plannedGap
+	latest  latestPrimary
+	// now is the instant from which the view's durations count.
+	now time.Duration
 	// reported is Facts.Received once WithReport has merged it.
 	reported *report.Report
 }

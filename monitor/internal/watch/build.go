@@ -94,7 +94,7 @@ func (b *Builder) build(s *snapshot.Snapshot, o advertise.Offer, began, took tim
 		v.Primary = &view.Endpoint{Name: sv.Name, Address: sv.Address}
 		view.FactsOf(v).Pledged = s.Rows[primary].Pledged
 		if o.ReadLease.Limited {
-			view.FactsOf(v).ReadLease = new(o.ReadLease.Until)
+			view.FactsOf(v).ReadLease, view.FactsOf(v).HeldFrom = new(o.ReadLease.Until), o.ReadLease.HeldFrom
 		}
 		b.lag.Observe(sv, s.Timing.Interval)
 		v.Notes = append(v.Notes, guarantees(sv, b.Config.Quorum)...)
@@ -102,6 +102,7 @@ func (b *Builder) build(s *snapshot.Snapshot, o advertise.Offer, began, took tim
 	b.addServers(v, s, primary, took)
 	b.drains.addTraffic(v, s)
 	v.Operations = b.operationsView(s)
+	view.TrackPrimary(v, b.Views.Load(), now, b.Config.LagLimit)
 	return v, primary
 }
 

@@ -56,7 +56,7 @@ export function summary(view) {
 export function verdict(view) {
   const r = view.readiness;
   const aside = (text) => el("span.muted", ` ${text}`);
-  const effect = view.outage?.unconfirmed ? "This monitor sees no primary. Other monitors may." : "Applications cannot write.";
+  const effect = view.outage?.unconfirmed ? "This monitor offers no primary. Other monitors may." : "Applications cannot write.";
   const lead = view.outage ? effect : summary(view);
   return banner(level(view), lead, view.outage && outageButtons(view, diagnoses(view)[0]), explained(view), pairs([
     ["Primary", view.primary ? [view.primary.name, aside(view.primary.address)] : "None"],
