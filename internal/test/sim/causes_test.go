@@ -32,6 +32,7 @@ var causes = []cause{
 	openCause("no-proof", 0.25, 0.1, failure.lacksProof),
 	openCause("added-again", 0.1, 0.1, failure.addedAgain),
 	openCause("resumed-in-failover", 0.1, 0.1, failure.resumedInFailover),
+	openCause("abandoned-successor", 0.1, 0.1, failure.abandonedSuccessor),
 	openCause("empty-after-reset", 0.1, 0.1, failure.emptyAfterReset),
 	openCause("unrecorded-promotion", 0.1, 0.1, failure.unrecordedPromotion),
 	openCause("restart-beside-detached", 0.1, 0, failure.restartBesideDetached),
@@ -98,6 +99,16 @@ func (f failure) resumedInFailover() bool {
 	onlyApplierStopped := len(s.links) == 1 && s.links[0].io && !s.links[0].sql && s.links[0].errno == 0
 	appliedSince := slices.ContainsFunc(s.data.rows, func(w *write) bool { return w.at > s.resumedInFailover })
 	return s.resumedInFailover > 0 && onlyApplierStopped && !appliedSince
+}
+
+// abandonedSuccessor: a failover had chosen the replica with the stopped SQL thread, and has ended without a promotion.
+func (f failure) abandonedSuccessor() bool {
+	if !f.is("O1", "has started the SQL thread") || f.c.leader() == nil {
+		return false
+	}
+	return slices.ContainsFunc(f.c.leader().Operations(), func(r operation.Record) bool {
+		return r.Kind == operation.Failover && r.To == f.servers[0].name && r.EndedAt != nil && r.TurnedAt == nil
+	})
 }
 
 // emptyAfterReset: a replaced primary has rows from before a reset, and has logged nothing since.

@@ -37,6 +37,11 @@ func (k *checker) served(w *write) {
 	}
 }
 
+// blocksUnprobed reports whether a lock or the storage holds up the commits of a server to which no monitor writes. s may be nil.
+func (k *checker) blocksUnprobed(s *server) bool {
+	return !k.c.opt.WriteProbe && s != nil && (s.backup != nil || s.jams())
+}
+
 type claim string
 
 const (
@@ -67,7 +72,11 @@ func (k *checker) truthful(m *instance, shown monitor.View, interrupted bool) {
 		if began, ok := e.since[x.claim]; ok && !interrupted {
 			since[x.claim] = began
 		}
-		if k.checks++; since[x.claim] < from && x.refuted {
+		switch k.checks++; {
+		case since[x.claim] >= from || !x.refuted:
+		case x.claim == claimWrites && k.blocksUnprobed(m.port.server):
+			k.excuse(a2NoWriteProbe)
+		default:
 			c.w.fail("A2", "for %v, %s says %s, and its clients last read at %v and wrote at %v: %v",
 				c.w.now-since[x.claim], m.name, x.claim, e.reads.last, e.writes.last, shown.Diagnoses)
 		}

@@ -74,6 +74,8 @@ var (
 	r3BinlogLoss = exemptUnprepared("R3", "lost-binlog-end", 1.25)
 	r2BinlogLoss = exemptUnprepared("R2", "lost-binlog-end", 0.25)
 
+	a2NoWriteProbe = exempt("A2", "no-write-probe", 0, 1)
+
 	l1Diverged        = exempt("L1", "diverged", 3, 3.75)
 	l1Ambiguous       = exempt("L1", "ambiguous-primary", 0.5, 1.25)
 	l1Rebuild         = exempt("L1", "unfinished-rebuild", 3, 4.25)
