@@ -104,7 +104,7 @@ func statusOf(v monitor.View) statusLine {
 	case v.Primary == nil:
 		l.health, l.Text = criticalHealth, "no primary, "+up+". "+firstDiagnosis(v)
 	case v.Outage != nil && v.Outage.Unconfirmed:
-		l.health, l.Text = criticalHealth, "this monitor holds all requests for the primary "+v.Primary.Name+", "+up+". "+firstDiagnosis(v)
+		l.health, l.Text = criticalHealth, "clients wait for the primary "+v.Primary.Name+", "+up+". "+firstDiagnosis(v)
 	case level == monitor.HealthCritical:
 		l.health, l.Text = criticalHealth, "writes are blocked on the primary "+v.Primary.Name+", "+up+". "+firstDiagnosis(v)
 	case level == monitor.HealthOK:
