@@ -19,7 +19,7 @@ func (f *Fleet) SetAllClear(servers []string) {
 func (p *prober) allClearColumns(last locks.Row) []string {
 	name := "'" + p.names.Marker + "_clear'"
 	holder := "IS_USED_LOCK(" + name + ")"
-	admitted := !p.shutOut() && len(p.unansweredFaults()) == 0
+	admitted := !p.shutOut() && !p.trials.get().inDoubt() && len(p.unansweredFaults()) == 0
 	change := "RELEASE_LOCK(" + name + ")"
 	if p.givesAllClear.Load() && last.ServerLock.State == locks.Self && admitted {
 		change = "IF(" + holder + ",0,GET_LOCK(" + name + ",0))"

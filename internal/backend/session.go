@@ -53,8 +53,10 @@ type session struct {
 	startedAt time.Duration
 	// seesProcesses is true where the account may see whose connections there are.
 	seesProcesses bool
-	// lacks are the privileges that operations need and the account has not.
-	lacks []dialect.Grant
+	// lacks are the privileges that operations need and the account has not, and lacksToWatch those that probes need.
+	lacks, lacksToWatch []dialect.Grant
+	// fellBack is true if only the former password has let it in.
+	fellBack bool
 	// account is the one that is logged in, as SQL writes it.
 	account string
 	// fenceErr is why the server refused the fence that the session began with.
@@ -214,6 +216,10 @@ func (s *session) greet(ctx context.Context, w time.Duration, want topology.Flav
 		s.seesProcesses = mariadb.HasPrivilege(tables[2].Rows, mariadb.Process)
 		s.account = mariadb.Account(tables[2].Rows, s.account)
 		s.lacks = s.dialect.Lacking(tables[2].Rows, s.dialect.OperateGrants(true))
+		s.lacksToWatch = s.dialect.Lacking(tables[2].Rows, s.dialect.Grants()[:1])
+		if !s.seesProcesses { // SUPER does not stand in for it
+			s.lacksToWatch = append(s.lacksToWatch, s.dialect.Grants()[1])
+		}
 		s.heartbeats = s.flavor == topology.MySQL && mayRead(tables[2].Rows, mysqldialect.HeartbeatTable)
 	}
 	if len(tables) > 1 && serversql.IsGalera(tables[1].Row(0).String("Value"), s.wsrepProvider) {

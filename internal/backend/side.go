@@ -19,7 +19,7 @@ const (
 	// sideIdle is the wait_timeout of the shared connection. The rarest check runs twice in that time.
 	sideIdle = 2 * time.Minute
 	// loginTestInterval is how often the shared connection is replaced. Only a login shows that the server would
-	// still let the monitor in, and only a login gains a global privilege.
+	// still let the monitor in, and only a login gains or loses a global privilege.
 	loginTestInterval = time.Minute
 	// restingLoginTestInterval applies instead while another monitor gives the all-clear.
 	restingLoginTestInterval = time.Hour
@@ -163,6 +163,9 @@ func (p *prober) loginDue(now time.Duration) time.Duration {
 	if p.shutOut() {
 		return now
 	}
+	if p.trials.get().inDoubt() {
+		return now - privilegeCheck
+	}
 	return max(min(now-loginTestInterval, time.Duration(p.unclearAt.Load())), now-restingLoginTestInterval)
 }
 
@@ -249,6 +252,7 @@ func (t *turn) connect(ctx context.Context) (*session, error) {
 	s, err := openSession(ctx, t.through(p.srv), p.f.cfg.Timing.WaitTimeout, "")
 	if err == nil {
 		t.adopt(s)
+		p.noteLogin(s, began, false)
 		p.shut.Store(nil)
 		p.backoff.reset()
 		p.loginHangs.Store(false)

@@ -43,8 +43,9 @@ type Run struct {
 	cancelled string
 	// stopping is true if Stop has cancelled it.
 	stopping bool
-	// powerless is the server that refused a step for a missing privilege.
-	powerless string
+	// powerless is the server that refused a step for a missing privilege, at powerlessAt.
+	powerless   string
+	powerlessAt time.Duration
 	// block is nil unless commits may be blocked.
 	block *commitBlock
 	drain presence.Phase
@@ -302,8 +303,8 @@ func (r *Run) Stopped() string {
 	return ""
 }
 
-// Powerless names the server that has refused a step for a missing privilege, "" for none.
-func (r *Run) Powerless() string { return r.powerless }
+// Powerless names the server that has refused a step for a missing privilege, "" for none, and says when.
+func (r *Run) Powerless() (server string, at time.Duration) { return r.powerless, r.powerlessAt }
 
 // Deleting reports whether a rebuild has allowed its copy to delete the data of the target.
 func (r *Run) Deleting() bool { return r.copy.allowed }

@@ -118,7 +118,7 @@ func (x *execution) send() result {
 func (x *execution) noteAnswer(a Answer) {
 	x.lane.sent, x.lane.attempt.unsent = x.s.Now(), errors.Is(a.Err, ErrNotSent)
 	if !x.lane.followUp && mariadb.MissingPrivilege(a.Code) {
-		x.run.powerless = x.step.Server
+		x.run.powerless, x.run.powerlessAt = x.step.Server, x.lane.sent
 	}
 }
 

@@ -92,6 +92,9 @@ func TestBlockers(t *testing.T) {
 		in.Sight.AsynchronousSince = map[string]gtid.Position{s[len(s)-1].Name: s[0].BinlogPos}
 	}
 	unverified := func(in *Input, _ servers) { in.LoginUnverified = true }
+	denied := func(_ *Input, s servers) {
+		s[1].Faults = []topology.Fault{{Code: "access_denied", Text: "denied", Remedy: "change it"}}
+	}
 	idleClosed := func(_ *Input, s servers) {
 		s[1].Faults = []topology.Fault{{Code: "idle_closed", Text: "closed", Remedy: "keep it"}}
 	}
@@ -101,6 +104,8 @@ func TestBlockers(t *testing.T) {
 	}{
 		"three servers":           {input(t, 3), ""},
 		"an unsteady vote":        {input(t, 3, idleClosed), "idle_closed"},
+		"a denied vote":           {input(t, 3, denied), "access_denied"},
+		"a spare denied vote":     {input(t, 5, denied), ""},
 		"a spare unsteady vote":   {input(t, 5, idleClosed), ""},
 		"no vote is needed":       {input(t, 3, idleClosed, func(in *Input, _ servers) { in.Sight.Mode = election.None }), ""},
 		"a witness":               {input(t, 3, witness), ""},

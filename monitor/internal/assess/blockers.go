@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	codeDenied            = "access_denied"
 	codeIdleClosed        = "idle_closed"
 	codeLoginUnverified   = "login_unverified"
 	codeProbeFailed       = "probe_failed"
@@ -54,12 +55,13 @@ func quorumBlockers(in *Input) []readiness.Blocker {
 			t.Needed)}}
 }
 
-// unsteadyVoteBlockers names the servers that lose their locks again and again, if the majority needs them: it would never settle.
+// unsteadyVoteBlockers names the servers whose votes cannot be relied on, if the majority needs them. They lose their locks again
+// and again, so that it would never settle, or they would not let a restarted monitor in.
 func unsteadyVoteBlockers(in *Input, left election.Tally) (out []readiness.Blocker) {
 	steady := left.Free
 	for i := range in.Sight.Servers {
 		s := &in.Sight.Servers[i]
-		k := slices.IndexFunc(s.Faults, func(f topology.Fault) bool { return f.Code == codeIdleClosed })
+		k := slices.IndexFunc(s.Faults, func(f topology.Fault) bool { return f.Code == codeIdleClosed || f.Code == codeDenied })
 		if k >= 0 && i != in.Sight.Primary && s.Up() && s.Votes > 0 {
 			steady -= s.Votes
 			out = append(out, blocker(s.Name, s.Faults[k]))
