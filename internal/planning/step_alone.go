@@ -140,6 +140,9 @@ func (f *Forecast) addAloneRow(c Cluster, i int) {
 		f.add("", topology.Fault{Code: "state_not_kept", Text: needed + c.StateProblem, Remedy: runGrants})
 	}
 	for _, s := range c.otherVoters(i) {
+		if k := slices.IndexFunc(s.Faults, func(f topology.Fault) bool { return f.Code == "state_not_kept" }); f.Asynchronous && k >= 0 {
+			f.add(s.Name, s.Faults[k])
+		}
 		if f.Asynchronous && s.NoSpace {
 			f.add(s.Name, topology.Fault{Code: "disk_full", Text: needed + "the disk of " + s.Name + " is full",
 				Remedy: "free disk space there"})

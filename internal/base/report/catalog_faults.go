@@ -122,7 +122,8 @@ var Faults = []Group{
 			Doc:      "A server is configured twice. It votes once"},
 		{Code: "state_not_kept", Verdict: MayBlock,
 			Doc: "The [state table](../start/how-it-works.md#glossary) cannot be read or written. Pauses and blocks apply to this " +
-				"monitor only, and rebuilds and rejoins can be refused. Check the monitor's privileges. On a MySQL replica, the " +
+				"monitor only, and rebuilds and rejoins can be refused. Check the monitor's privileges, and the storage of a " +
+				"[witness](../setup/layouts.md#a-witness-without-data) whose test writes fail. On a MySQL replica, the " +
 				"write also waits for locks, long transactions and writes to [non-transactional " +
 				"tables](../special/myisam.md#one-applier-on-mysql)"},
 		{Code: "state_not_read", Verdict: MayBlock,
