@@ -71,33 +71,33 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 	now := e.Clock.Now()
 	var report *evidence.ClientReport
-	for _, got := range a.queries.answers() {
-		a.health = a.health.after(got.err)
-		if a.answered = true; got.err != nil || len(got.value.primary) == 0 {
+	for _, got := range a.queries.Answers() {
+		a.health = a.health.After(got.Err)
+		if a.answered = true; got.Err != nil || len(got.Value.primary) == 0 {
 			continue
 		}
-		a.record(&got.value.primary[0])
-		if a.unexplained++; !a.stuck || got.value.wait != waitUnknown {
+		a.record(&got.Value.primary[0])
+		if a.unexplained++; !a.stuck || got.Value.wait != waitUnknown {
 			a.unexplained = 0
 		}
-		if id := got.value.newestDump; id != 0 && id != a.newestDump {
+		if id := got.Value.newestDump; id != 0 && id != a.newestDump {
 			a.newestDump, a.reconnectedAt = id, now
 		}
-		a.searching = got.value.wait == waitsForSearch && a.search.excuses(now, now)
+		a.searching = got.Value.wait == waitsForSearch && a.search.excuses(now, now)
 		if clients, err := strconv.Atoi(a.clients); err == nil {
-			report = &evidence.ClientReport{Clients: clients, Acknowledges: got.value.acknowledges, Registered: got.value.registered, FellBack: a.fellBack}
+			report = &evidence.ClientReport{Clients: clients, Acknowledges: got.Value.acknowledges, Registered: got.Value.registered, FellBack: a.fellBack}
 			a.readAt = a.askedAt
 		}
 	}
 	a.tracker.Observe(in.Servers, i, report)
 	a.recount.poll(ctx, in, i, a.hasClients(), now)
 	a.hurry(e, in, i, now)
-	if a.queries.isDue(&in.Servers[i], now) {
+	if a.queries.IsDue(&in.Servers[i], now) {
 		primary, replicas, list := in.Servers[i], evidence.ToAsk(in.Servers, i), evidence.MayLinger(in.Servers, i)
 		ahead, waits := Acks{count: a.count}, commitWaitStatement(e.Policy.ReplicationUser, in.Servers)
 		a.asked, a.askedAt = replicas, now
 		explain := a.unexplained < maxUnexplained
-		a.queries.start(ctx, name, now+acksInterval, func() (ackStatus, error) {
+		a.queries.Start(ctx, name, now+acksInterval, func() (ackStatus, error) {
 			status, err := readAckStatus(ctx, in.Fleet, primary, replicas, list)
 			if err != nil || len(status.primary) == 0 {
 				return status, err
@@ -113,19 +113,19 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 // hurry brings the next query forward if the replicas have changed.
 func (a *Acks) hurry(e *env.Env, in Input, primary int, now time.Duration) {
 	if e.Policy.CrossSiteSemiSync && slices.ContainsFunc(in.Servers, a.outdated) {
-		a.queries.next[a.server] = 0
+		a.queries.Next[a.server] = 0
 	}
 	if partner := acks.Partner(in.Servers, primary); partner >= 0 && !in.Servers[partner].Up() { // no other replica can acknowledge
-		a.queries.next[a.server] = min(a.queries.next[a.server], now+e.Timing.Interval)
+		a.queries.Next[a.server] = min(a.queries.Next[a.server], now+e.Timing.Interval)
 	}
 	// Two answers in quick succession would make a waiting commit look stuck.
-	if mayShowWaits := a.count != "" || a.queries.pending[a.server]; mayShowWaits || !in.Leads {
+	if mayShowWaits := a.count != "" || a.queries.Pending[a.server]; mayShowWaits || !in.Leads {
 		return
 	}
 	for i := range in.Servers {
 		s := &in.Servers[i]
 		if a.lacksStatus(s) && (!slices.Contains(a.asked, s.Name) || a.askedAt < evidence.BootOf(s).StartedBy()) {
-			a.queries.renew(a.server)
+			a.queries.Renew(a.server)
 		}
 	}
 }
@@ -138,13 +138,13 @@ func (a *Acks) lacksStatus(s *topology.Server) bool {
 	return a.tracker.Status(s.Name) == topology.Unknown || a.readAt < evidence.BootOf(s).StartedBy()
 }
 
-func (a *Acks) owes(s *topology.Server) bool { return a.queries.owes(s.Name) || a.lacksStatus(s) }
+func (a *Acks) owes(s *topology.Server) bool { return a.queries.Owes(s.Name) || a.lacksStatus(s) }
 
 // forgetWaits keeps the answer in flight, which may show a fallback. One answer alone does not make commits count as stuck.
 func (a *Acks) forgetWaits(server string) {
 	if a.server == server {
 		a.count, a.stuck = "", false
-		a.queries.renew(server)
+		a.queries.Renew(server)
 	}
 }
 
@@ -183,10 +183,10 @@ func (a *Acks) Stuck(server string) bool { return a.server == server && a.stuck 
 // drops large packets. It removes the fault that no replica is connected if the primary counts some: this
 // monitor may merely be cut off from them.
 func (a *Acks) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
-	r.Pending = r.Pending || (a.queries.waiting() && !a.answered)
+	r.Pending = r.Pending || (a.queries.Waiting() && !a.answered)
 	noReplica := func(f snapshot.Fault) bool { return f.Code == topology.CodeCommitsWait }
 	// Commits that wait for the partner soon use up the connections, so that the count cannot be read again.
-	outdated := whyNotAlone(r) != "" && a.health.failures > 0
+	outdated := whyNotAlone(r) != "" && a.health.Failures > 0
 	if a.hasClients() && !a.recount.none && !outdated {
 		r.Faults = slices.DeleteFunc(r.Faults, noReplica)
 	}

@@ -25,11 +25,11 @@ func (c *recount) poll(ctx context.Context, in Input, primary int, counted bool,
 	if c.queries == nil {
 		c.queries, c.until = newQueries[string](), now+2*acksInterval
 	}
-	for _, got := range c.queries.answers() {
-		c.none = got.value == "0"
+	for _, got := range c.queries.Answers() {
+		c.none = got.Value == "0"
 	}
-	if name := in.Servers[primary].Name; (now < c.until || c.none) && c.queries.isDue(&in.Servers[primary], now) {
-		c.queries.start(ctx, name, now+acksInterval/10, func() (string, error) {
+	if name := in.Servers[primary].Name; (now < c.until || c.none) && c.queries.IsDue(&in.Servers[primary], now) {
+		c.queries.Start(ctx, name, now+acksInterval/10, func() (string, error) {
 			var status Acks
 			tables, err := in.Fleet.Look(ctx, name, acksStatement)
 			if err == nil && len(tables) > 0 {

@@ -11,9 +11,6 @@ import (
 // server on which they have nothing new to show. Another monitor runs each once, and lets it rest while the all-clear
 // lasts. No finding is copied: without the all-clear, as when the primary monitor has died, it looks for itself.
 
-// longestRest bounds how long a fault goes unnoticed that shows only from this monitor's host.
-const longestRest = time.Hour
-
 // allClear is both sides of that arrangement.
 type allClear struct {
 	// since is from when on another monitor has given the all-clear for each server.
@@ -37,14 +34,6 @@ func (a *allClear) observe(in Input) {
 			a.since[name] = in.Now
 		}
 	}
-}
-
-// rests reports whether a costly query with an interval may be left out: it has succeeded under the present all-clear.
-// A check that has a finding must not rest, or it would never see that end.
-func (q *queries[T]) rests(in Input, server string, interval time.Duration) bool {
-	since, given := in.clearSince[server]
-	askedAt := q.next[server] - interval
-	return given && q.passed(server) && askedAt >= since && in.Now-askedAt < longestRest
 }
 
 // cleared names the servers for which this monitor gives the all-clear. It is withheld for long enough that every
@@ -72,6 +61,6 @@ func (c *Checks) cleared(in Input) (names []string) {
 
 // unremarkable reports whether the checks of a server's sessions have answered, and have found nothing.
 func (c *Checks) unremarkable(s *topology.Server) bool {
-	answered := c.activity.queries.passed(s.Name) && c.connections.queries.passed(s.Name) && c.oldLogins.queries.problem(s.Name) == nil
+	answered := c.activity.queries.Passed(s.Name) && c.connections.queries.Passed(s.Name) && c.oldLogins.queries.Problem(s.Name) == nil
 	return s.Up() && answered && c.activity.found[s.Name].empty() && !c.connections.full[s.Name]
 }

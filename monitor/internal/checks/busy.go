@@ -73,20 +73,20 @@ func (b *busy) poll(ctx context.Context, side executor.SideReader, s *snapshot.S
 		b.bytes = health{}
 	}
 	q, server := b.queries, b.server
-	for _, got := range q.answers() {
-		b.measure(got.value.commitSample, b.askedAt) // the answer may have waited for this tick
-		if got.value.askedBytes {
-			b.bytes = b.bytes.after(got.value.bytesErr)
+	for _, got := range q.Answers() {
+		b.measure(got.Value.commitSample, b.askedAt) // the answer may have waited for this tick
+		if got.Value.askedBytes {
+			b.bytes = b.bytes.After(got.Value.bytesErr)
 		}
 	}
-	if excess := q.health[server].failures - maxUnansweredSamples; excess >= 0 {
-		every = max(every, health{failures: excess + 1}.retry(maxSampleGap))
+	if excess := q.Health[server].Failures - maxUnansweredSamples; excess >= 0 {
+		every = max(every, health{Failures: excess + 1}.Retry(maxSampleGap))
 	}
-	if !q.waiting() && s.Now-b.askedAt >= every {
+	if !q.Waiting() && s.Now-b.askedAt >= every {
 		b.askedAt = s.Now
 		bytes := b.bytes
 		ctx := allowance.For(ctx, guard) // other checks hang behind a large commit
-		q.start(ctx, server, 0, func() (sampling, error) { return readCommitSample(ctx, side, server, bytes) })
+		q.Start(ctx, server, 0, func() (sampling, error) { return readCommitSample(ctx, side, server, bytes) })
 	}
 }
 
@@ -106,7 +106,7 @@ func readCommitSample(ctx context.Context, side executor.SideReader, server stri
 	var acks Acks
 	acks.record(&tables[0])
 	got.waiting = topology.TriOf(acks.count != "")
-	if bytes.failures < maxUnansweredSamples && got.waiting == topology.No {
+	if bytes.Failures < maxUnansweredSamples && got.waiting == topology.No {
 		if tables, err = side.Look(ctx, server, binlogBytesStatement); err == nil && len(tables) == 1 && len(tables[0].Rows) == 1 {
 			got.written, _, _ = tables[0].Row(0).Uint("written")
 			got.committing = tables[0].Row(0).String("committing")
@@ -132,7 +132,7 @@ func (b *busy) blindSpot() string {
 	if b.writeRate > 0 && b.writeRate < minWriteRate {
 		return fmt.Sprintf("; its binary log grows by only %.0f KiB/s", b.writeRate/1024)
 	}
-	if b.queries == nil || b.bytes.failures > 0 || b.sample.waiting != topology.No || b.sample.written != 0 {
+	if b.queries == nil || b.bytes.Failures > 0 || b.sample.waiting != topology.No || b.sample.written != 0 {
 		return ""
 	}
 	return "; a large commit looks the same without performance_schema=ON and SELECT on " + accounts.FileIOTable

@@ -30,19 +30,19 @@ func (c *certificates) poll(ctx context.Context, e *env.Env, in Input) {
 	if in.Fleet.Handshakes == nil {
 		return
 	}
-	c.refreshes.answers()
-	for _, a := range c.readings.answers() {
-		c.seen[a.server] = a.value
+	c.refreshes.Answers()
+	for _, a := range c.readings.Answers() {
+		c.seen[a.Server] = a.Value
 	}
 	for i := range in.Servers {
 		s := &in.Servers[i]
 		switch h := in.Fleet.Handshakes.Last(s.Name); {
 		case len(h.Server) == 0:
 			delete(c.seen, s.Name)
-		case !h.At.Equal(c.seen[s.Name].at) && c.readings.isDue(s, in.Now):
+		case !h.At.Equal(c.seen[s.Name].at) && c.readings.IsDue(s, in.Now):
 			name, monitor, replicas := s.Name, e.Monitor, replicasOf(s.Name, in, e.Policy.ReplicationTLSOptions)
-			c.readings.start(ctx, name, in.Now, func() (tlsNeeds, error) { return readNeeds(name, monitor, h, replicas), nil })
-		case c.seen[s.Name].outdated(e.Clock.Wall()) && c.refreshes.isDue(s, in.Now):
+			c.readings.Start(ctx, name, in.Now, func() (tlsNeeds, error) { return readNeeds(name, monitor, h, replicas), nil })
+		case c.seen[s.Name].outdated(e.Clock.Wall()) && c.refreshes.IsDue(s, in.Now):
 			c.refresh(ctx, in, s.Name)
 		}
 	}
@@ -54,7 +54,7 @@ func (c *certificates) refresh(ctx context.Context, in Input, server string) {
 	if in.TLS { // the monitor's own connections may be in the clear
 		_, asReplica = c.logins.hurry(server, 0)
 	}
-	c.refreshes.start(ctx, server, in.Now+loginInterval, func() (struct{}, error) {
+	c.refreshes.Start(ctx, server, in.Now+loginInterval, func() (struct{}, error) {
 		began := time.Now()
 		_, err := in.Fleet.Look(ctx, server, "DO 0") // such a statement gets a new connection
 		if err == nil && !asReplica {
@@ -65,7 +65,7 @@ func (c *certificates) refresh(ctx context.Context, in Input, server string) {
 }
 
 func (c *certificates) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
-	for name := range c.readings.pending {
+	for name := range c.readings.Pending {
 		r.Pending = r.Pending || c.seen[name].at.IsZero()
 	}
 	for i := range s.Servers {

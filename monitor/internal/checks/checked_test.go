@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/acks"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/test/stubfleet"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -105,7 +106,7 @@ func TestRestartedServerIsNotCheckedBeforeItAnswers(t *testing.T) {
 				require.False(t, r.checkedAfter(time.Second), "the pause before the retry")
 				require.True(t, r.checks.Checked(&r.servers[2]))
 				r.delay, r.err = 0, nil
-				require.False(t, r.checkedAfter(2*firstRetry))
+				require.False(t, r.checkedAfter(2*background.FirstRetry))
 				require.True(t, r.checkedAfter(time.Second))
 			})
 		})

@@ -53,10 +53,10 @@ func newCrashedTables() *crashedTables {
 
 func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 	clear(c.found)
-	for _, a := range c.queries.answers() {
-		if _, wanted := c.waiting[a.server]; wanted && a.err == nil {
-			c.found[a.server] = a.value
-			delete(c.waiting, a.server)
+	for _, a := range c.queries.Answers() {
+		if _, wanted := c.waiting[a.Server]; wanted && a.Err == nil {
+			c.found[a.Server] = a.Value
+			delete(c.waiting, a.Server)
 		}
 	}
 	for i := range in.Servers {
@@ -64,7 +64,7 @@ func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 		if in.Leads && in.Crashed != nil && s.Up() && !c.examined[s.Name] {
 			if at, crashed := in.Crashed(s); crashed {
 				c.examined[s.Name], c.waiting[s.Name] = true, at
-				delete(c.queries.next, s.Name)
+				delete(c.queries.Next, s.Name)
 			}
 		}
 		if _, wanted := c.waiting[s.Name]; wanted && s.Up() && s.Rebuilding != "" {
@@ -72,7 +72,7 @@ func (c *crashedTables) poll(ctx context.Context, e *env.Env, in Input) {
 				delete(c.waiting, s.Name)
 			}
 		}
-		if at, wanted := c.waiting[s.Name]; wanted && c.queries.isDue(s, in.Now) {
+		if at, wanted := c.waiting[s.Name]; wanted && c.queries.IsDue(s, in.Now) {
 			c.search(ctx, e, in, *s, in.Now-at+inUse)
 		}
 	}
@@ -83,14 +83,14 @@ func (c *crashedTables) search(ctx context.Context, e *env.Env, in Input, s topo
 	if i := snapshot.Index(in.Servers, in.Recorded); i >= 0 {
 		successor = in.Servers[i]
 	}
-	c.queries.start(ctx, s.Name, in.Now+crashedTablesRetry, func() (tableSearch, error) {
+	c.queries.Start(ctx, s.Name, in.Now+crashedTablesRetry, func() (tableSearch, error) {
 		defer e.Clock.Wake() // its rejoin waits
 		return searchTables(ctx, in.Fleet.Scans(), &s, &successor, within)
 	})
 }
 
 func (c *crashedTables) searchAgain(server string) {
-	c.queries.outdate(server)
+	c.queries.Outdate(server)
 	delete(c.examined, server)
 }
 
@@ -159,7 +159,7 @@ func namesIn(tables []sqlrows.Table) (names []string) {
 func (c *crashedTables) fault(server string) topology.Fault {
 	f := topology.Fault{Code: codeNotChecked, Remedy: "wait: with many tables, that can take minutes",
 		Text: server + " is neither rejoined nor promoted until its tables have been searched for rows that are not in its binary log"}
-	if err := c.queries.health[server].err; err != nil {
+	if err := c.queries.Health[server].Err; err != nil {
 		f.Text += "; the last search failed: " + err.Error()
 		f.Remedy = "the monitor will retry; it must read the binary log of " + server +
 			", and information_schema.TABLES there and on the primary"
@@ -171,8 +171,8 @@ func (c *crashedTables) fault(server string) topology.Fault {
 func (c *crashedTables) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
 	for i := range s.Servers {
 		sv := &s.Servers[i]
-		slow := s.Now >= c.queries.next[sv.Name]-crashedTablesRetry+s.Timing.Timeout
-		if sv.Unexamined && sv.Up() && (slow || c.queries.health[sv.Name].err != nil) {
+		slow := s.Now >= c.queries.Next[sv.Name]-crashedTablesRetry+s.Timing.Timeout
+		if sv.Unexamined && sv.Up() && (slow || c.queries.Health[sv.Name].Err != nil) {
 			f := c.fault(sv.Name)
 			r.fault(f.Code, sv.Name, f.Text, f.Remedy)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -58,12 +59,12 @@ func newDamagedTables() *damagedTables {
 }
 
 func (c *damagedTables) poll(ctx context.Context, e *env.Env, in Input) {
-	for _, a := range c.queries.answers() {
-		if d, wanted := c.servers[a.server]; a.err != nil {
-			c.queries.next[a.server] = in.Now + c.queries.health[a.server].retry(longestRest)
+	for _, a := range c.queries.Answers() {
+		if d, wanted := c.servers[a.Server]; a.Err != nil {
+			c.queries.Next[a.Server] = in.Now + c.queries.Health[a.Server].Retry(background.LongestRest)
 		} else if wanted {
-			d.stage, d.searched, d.tables = searchEnded, true, a.value
-			c.servers[a.server], c.inherited[a.server] = d, c.inherited[a.server] && len(d.tables) > 0
+			d.stage, d.searched, d.tables = searchEnded, true, a.Value
+			c.servers[a.Server], c.inherited[a.Server] = d, c.inherited[a.Server] && len(d.tables) > 0
 		}
 	}
 	if !in.Leads && in.Reported != nil {
@@ -99,15 +100,15 @@ func (c *damagedTables) search(ctx context.Context, e *env.Env, in Input, s *top
 			_, d.deposed = in.Crashed(s)
 		}
 		c.servers[s.Name] = d
-		c.queries.outdate(s.Name)
+		c.queries.Outdate(s.Name)
 	}
 	all := d.stage == searchBegun
-	if !all && len(d.tables) == 0 || in.Moving || s.Rebuilding != "" || !c.queries.isDue(s, in.Now) {
+	if !all && len(d.tables) == 0 || in.Moving || s.Rebuilding != "" || !c.queries.IsDue(s, in.Now) {
 		return
 	}
 	side, server, before := in.Fleet.Scans(), *s, d.tables
 	awaited := c.holdsUpRejoin(s)
-	c.queries.start(ctx, s.Name, in.Now+damagedInterval, func() (tableConditions, error) {
+	c.queries.Start(ctx, s.Name, in.Now+damagedInterval, func() (tableConditions, error) {
 		if awaited {
 			defer e.Clock.Wake()
 		}
@@ -116,7 +117,7 @@ func (c *damagedTables) search(ctx context.Context, e *env.Env, in Input, s *top
 }
 
 func (c *damagedTables) searchAgain(server string) {
-	c.queries.outdate(server)
+	c.queries.Outdate(server)
 	if d, known := c.servers[server]; known {
 		d.stage = searchNeeded
 		c.servers[server] = d
@@ -129,7 +130,7 @@ func (c *damagedTables) owes(s *topology.Server) bool { return c.servers[s.Name]
 // holdsUpRejoin reports whether a deposed server waits for its search. A search that fails keeps no server out.
 func (c *damagedTables) holdsUpRejoin(s *topology.Server) bool {
 	d := c.servers[s.Name]
-	return d.deposed && d.stage == searchBegun && s.Rebuilding == "" && c.queries.health[s.Name].failures == 0
+	return d.deposed && d.stage == searchBegun && s.Rebuilding == "" && c.queries.Health[s.Name].Failures == 0
 }
 
 // ownDamage names the damaged tables of a server, except those that its promotion would not make worse: the primary has the
@@ -187,8 +188,8 @@ func (c *damagedTables) report(_ *env.Env, s *snapshot.Snapshot, r *Report) {
 		if f := c.faults[name]; f.Code != "" {
 			r.fault(f.Code, name, f.Text, f.Remedy)
 		}
-		if h := c.queries.health[name]; h.failures > toleratedFailures && c.servers[name].stage != searchNeeded {
-			r.Notes = append(r.Notes, name+" could not be searched for damaged tables: "+h.err.Error())
+		if h := c.queries.Health[name]; h.Failures > background.ToleratedFailures && c.servers[name].stage != searchNeeded {
+			r.Notes = append(r.Notes, name+" could not be searched for damaged tables: "+h.Err.Error())
 		}
 	}
 }

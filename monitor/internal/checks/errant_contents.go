@@ -41,9 +41,9 @@ func newErrantContents(errant *Errant, bookmark func(string) topology.LogPositio
 
 func (c *errantContents) poll(ctx context.Context, e *env.Env, in Input) {
 	c.stored = in.ErrantChanges
-	for _, a := range c.queries.answers() {
-		if a.value.run.survey = a.value.survey; a.value.more {
-			delete(c.queries.next, a.server)
+	for _, a := range c.queries.Answers() {
+		if a.Value.run.survey = a.Value.survey; a.Value.more {
+			delete(c.queries.Next, a.Server)
 		}
 	}
 	primary := snapshot.Index(in.Servers, in.Primary)
@@ -65,19 +65,19 @@ func (c *errantContents) pollReplica(ctx context.Context, e *env.Env, in Input, 
 	if run == nil || run.survey.outdated(errant, scope) {
 		run = &surveyRun{survey: &survey{}}
 		c.runs[s.Name] = run
-		delete(c.queries.next, s.Name)
+		delete(c.queries.Next, s.Name)
 	}
 	x, finished := run.survey, run.survey.finished(errant)
 	if finished {
 		x.skipTo(run.bookmark)
 	}
 	run.bookmark, run.complete = c.bookmark(s.Name), finished && !x.gap
-	if finished || c.errant.gtids[s.Name] == "" || s.NoSpace || !c.queries.isDue(s, in.Now) {
+	if finished || c.errant.gtids[s.Name] == "" || s.NoSpace || !c.queries.IsDue(s, in.Now) {
 		return
 	}
 	// The query outlives the tick, so it gets copies of the servers.
 	next, log, own := x.clone(), &binlogPages{in.Fleet.Scans(), *s}, errantScope{new(*s), new(*scope.primary)}
-	c.queries.start(ctx, own.server.Name, in.Now+surveyPause, func() (surveyRound, error) {
+	c.queries.Start(ctx, own.server.Name, in.Now+surveyPause, func() (surveyRound, error) {
 		more, err := next.advance(ctx, log, own)
 		next.date(ctx, in.Dater, own.server)
 		if next.changedBy != x.changedBy {
@@ -122,7 +122,7 @@ func (c *errantContents) findingOf(s, primary *topology.Server) (own errantFindi
 func (*errantContents) report(*env.Env, *snapshot.Snapshot, *Report) {}
 
 func (c *errantContents) forget(server string) {
-	c.queries.outdate(server)
+	c.queries.Outdate(server)
 	delete(c.runs, server)
 }
 

@@ -14,7 +14,7 @@ func (c *Checks) forget(s *topology.Server, what change) {
 		end     func(server string)
 	}{
 		{process | history, func(string) { c.Binlogs.forget(s) }},
-		{resumed, c.Binlogs.queries.renew},
+		{resumed, c.Binlogs.queries.Renew},
 		{process | history, c.binlogSizes.forget},
 		{process, c.closedBinlogs.forget},
 		{history, c.closedBinlogs.forgetBookmarks},
@@ -28,23 +28,23 @@ func (c *Checks) forget(s *topology.Server, what change) {
 		{process, c.crashedTables.searchAgain},
 		{process | demoted, c.damagedTables.searchAgain},
 
-		{process | data, c.Settings.queries.outdate},
+		{process | data, c.Settings.queries.Outdate},
 		{replaced, c.Settings.markUnread},
-		{process | data, c.Disks.queries.outdate},
-		{process, c.events.queries.outdate},
-		{process, c.connections.queries.outdate},
+		{process | data, c.Disks.queries.Outdate},
+		{process, c.events.queries.Outdate},
+		{process, c.connections.queries.Outdate},
 		{process, c.activity.forget},
-		{process, c.intruders.queries.renew},
+		{process, c.intruders.queries.Renew},
 		{replaced, c.unconfigured.forget},
 		{process, c.Acks.forgetWaits},
 		{process, c.Writes.forget},
 
 		{restarted | restored, c.Logins.testAgain},
 		{replaced, func(string) { c.Logins.Reset() }},
-		{process | data, c.hosts.queries.outdate},
-		{process | data, c.oldLogins.queries.outdate},
-		{process, c.proxy.queries.outdate},
-		{resumed, c.proxy.queries.renew},
+		{process | data, c.hosts.queries.Outdate},
+		{process | data, c.oldLogins.queries.Outdate},
+		{process, c.proxy.queries.Outdate},
+		{resumed, c.proxy.queries.Renew},
 	} {
 		if what&fact.endedBy != 0 {
 			fact.end(s.Name)

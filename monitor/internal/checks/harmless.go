@@ -67,10 +67,10 @@ func withBookmark(marks []bookmark, status []sqlrows.Table, uuid gtid.UUID) []bo
 }
 
 func (c *harmless) poll(ctx context.Context, e *env.Env, in Input) {
-	for _, a := range c.queries.answers() {
-		if a.err == nil {
-			c.known[a.server] = a.value
-			delete(c.queries.next, a.server)
+	for _, a := range c.queries.Answers() {
+		if a.Err == nil {
+			c.known[a.Server] = a.Value
+			delete(c.queries.Next, a.Server)
 		}
 	}
 	for i := range in.Servers {
@@ -81,7 +81,7 @@ func (c *harmless) poll(ctx context.Context, e *env.Env, in Input) {
 			continue
 		}
 		set, err := gtid.ParseSet(errant)
-		if err != nil || set.Count() > maxHarmless || set.Equal(c.known[s.Name].set) || !c.queries.isDue(s, in.Now) || s.NoSpace {
+		if err != nil || set.Count() > maxHarmless || set.Equal(c.known[s.Name].set) || !c.queries.IsDue(s, in.Now) || s.NoSpace {
 			continue
 		}
 		var from topology.LogPosition
@@ -93,7 +93,7 @@ func (c *harmless) poll(ctx context.Context, e *env.Env, in Input) {
 			}
 		}
 		log := &binlogPages{in.Fleet.Scans(), *s}
-		c.queries.start(ctx, s.Name, in.Now+harmlessRetry, func() (errantVerdict, error) {
+		c.queries.Start(ctx, s.Name, in.Now+harmlessRetry, func() (errantVerdict, error) {
 			scan, err := scanFor(ctx, log, set, from)
 			if err == nil && scan.undecided() && from.File != "" { // a transaction is logged a moment before it counts as executed
 				scan, err = scanFor(ctx, log, set, topology.LogPosition{})
@@ -217,6 +217,6 @@ func (c *Checks) HarmlessErrant() (all gtid.Set) {
 }
 
 func (c *harmless) forget(server string) {
-	c.queries.outdate(server)
+	c.queries.Outdate(server)
 	delete(c.known, server)
 }

@@ -87,15 +87,15 @@ func (q logQuestion) answer(c *logCursor) topology.Tri {
 }
 
 func (c *harmlessLogs) poll(ctx context.Context, e *env.Env, in Input) {
-	for _, a := range c.queries.answers() {
-		switch run := a.value.run; {
-		case a.err != nil:
+	for _, a := range c.queries.Answers() {
+		switch run := a.Value.run; {
+		case a.Err != nil:
 			run.cursor = logCursor{}
-		case run.cursor == a.value.cursor: // the state can be a moment ahead of the file
-			c.queries.next[a.server] = in.Now + e.Timing.Interval
+		case run.cursor == a.Value.cursor: // the state can be a moment ahead of the file
+			c.queries.Next[a.Server] = in.Now + e.Timing.Interval
 		default:
-			run.cursor = a.value.cursor
-			delete(c.queries.next, a.server)
+			run.cursor = a.Value.cursor
+			delete(c.queries.Next, a.Server)
 		}
 	}
 	clear(c.verdicts)
@@ -116,7 +116,7 @@ func (c *harmlessLogs) pollReplica(ctx context.Context, e *env.Env, in Input, s,
 	if run == nil || written.Seq < run.written.Seq { // as after a change of its server_id or domain
 		run = &replicaLog{}
 		c.runs[s.Name] = run
-		delete(c.queries.next, s.Name)
+		delete(c.queries.Next, s.Name)
 	}
 	if written != run.written {
 		run.written, run.writtenAt = written, in.Now
@@ -131,9 +131,9 @@ func (c *harmlessLogs) pollReplica(ctx context.Context, e *env.Env, in Input, s,
 		}
 	case answer == topology.No:
 		c.verdicts[s.Name] = logVerdict{changed: true}
-	case c.queries.isDue(s, in.Now):
+	case c.queries.IsDue(s, in.Now):
 		reading, log := logReading{run: run, cursor: run.cursor}, &binlogPages{in.Fleet.Scans(), *s}
-		c.queries.start(ctx, s.Name, in.Now+harmlessRetry, func() (logReading, error) {
+		c.queries.Start(ctx, s.Name, in.Now+harmlessRetry, func() (logReading, error) {
 			err := reading.cursor.advance(ctx, log, q)
 			if q.answer(&reading.cursor) == topology.Yes {
 				e.Clock.Wake()
@@ -145,12 +145,12 @@ func (c *harmlessLogs) pollReplica(ctx context.Context, e *env.Env, in Input, s,
 
 func (c *harmlessLogs) skipToEnd(ctx context.Context, in Input, s *topology.Server, run *replicaLog) {
 	logged := newLogCursor(s, topology.LogPosition{}, s.BinlogState).last.Seq
-	if logged < run.skipped+skipAfter || in.Now < run.skipAt || !c.queries.isDue(s, in.Now) {
+	if logged < run.skipped+skipAfter || in.Now < run.skipAt || !c.queries.IsDue(s, in.Now) {
 		return
 	}
 	run.skipped, run.skipAt = logged, in.Now+skipInterval // a log that hangs does not advance, so it is not asked again
 	log := &binlogPages{in.Fleet, *s}
-	c.queries.start(ctx, s.Name, 0, func() (logReading, error) {
+	c.queries.Start(ctx, s.Name, 0, func() (logReading, error) {
 		cursor, err := cursorAtEnd(ctx, log)
 		return logReading{run: run, cursor: cursor}, err
 	})
@@ -165,6 +165,6 @@ func (c *Checks) HarmlessReplicas() []string {
 }
 
 func (c *harmlessLogs) forget(server string) {
-	c.queries.outdate(server)
+	c.queries.Outdate(server)
 	delete(c.runs, server)
 }

@@ -93,12 +93,12 @@ func TestARaisedSettingIsNotComparedWithOldValues(t *testing.T) {
 	e, c := snapshottest.Env(), Settings{}
 	c.poll(t.Context(), e, Input{})
 	asksOthers := func(value string) bool {
-		c.queries.next["s2"] = time.Hour
-		c.record(e, answer[serversql.Settings]{server: "s1", value: serversql.Settings{Tables: []sqlrows.Table{
+		c.queries.Next["s2"] = time.Hour
+		c.record(e, answer[serversql.Settings]{Server: "s1", Value: serversql.Settings{Tables: []sqlrows.Table{
 			{Columns: []string{"Variable_name", "Value"}, Rows: [][]*string{{new(scheduler), &value}}},
 			{Columns: []string{topology.UTCOffset}, Rows: [][]*string{{new("0")}}},
 		}}}, 0)
-		return c.queries.next["s2"] == 0
+		return c.queries.Next["s2"] == 0
 	}
 	require.False(t, asksOthers("OFF"))
 	require.True(t, asksOthers("ON"))

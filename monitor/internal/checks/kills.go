@@ -45,10 +45,10 @@ func newKills(clients *evidence.Clients) *kills {
 }
 
 func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
-	for _, a := range k.queries.answers() {
-		if tracked := k.servers[a.server]; a.err == nil {
-			tracked.kills.Count(a.value, in.Now)
-			tracked.exposure.Count(a.value, tracked.askedAt, in.Now)
+	for _, a := range k.queries.Answers() {
+		if tracked := k.servers[a.Server]; a.Err == nil {
+			tracked.kills.Count(a.Value, in.Now)
+			tracked.exposure.Count(a.Value, tracked.askedAt, in.Now)
 		}
 	}
 	for i := range in.Servers {
@@ -78,10 +78,10 @@ func (k *kills) poll(ctx context.Context, e *env.Env, in Input) {
 				Msg("commits were confirmed without a semi-sync acknowledgement, and no other server is known to have them")
 		}
 		if in.Fleet.Lacks(ability.Side) || !evidence.Killable(s) || name != in.Primary && len(s.Replication) > 0 {
-			delete(k.queries.health, name)
-		} else if k.queries.isDue(s, in.Now) {
+			delete(k.queries.Health, name)
+		} else if k.queries.IsDue(s, in.Now) {
 			tracked.askedAt = in.Now
-			k.queries.start(ctx, name, in.Now+acksInterval, func() (acks.Counters, error) {
+			k.queries.Start(ctx, name, in.Now+acksInterval, func() (acks.Counters, error) {
 				return acks.ParseCounters(in.Fleet.Look(ctx, name, acks.CountersStatement))
 			})
 		}

@@ -42,7 +42,7 @@ func (c *Checks) judgeLogin(source, replica string, link *topology.Replication) 
 	user := a.accounts[c.hosts.setup.user]
 	tried := c.Logins.Works(source) && !c.Logins.unprivileged[source]
 	switch {
-	case c.hosts.queries != nil && (!answered || user.Limited() && c.hosts.queries.pending[source]):
+	case c.hosts.queries != nil && (!answered || user.Limited() && c.hosts.queries.Pending[source]):
 		return accounts.Verdict{}
 	case len(user.Hosts) == 0 && tried: // the accounts cannot be read, so nothing speaks against the monitor's own login
 		return accounts.Verdict{Works: topology.Yes}

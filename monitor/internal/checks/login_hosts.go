@@ -52,7 +52,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		return
 	}
 	c.adopt(login{user, e.Policy.ReplicationPassword}, in.Servers)
-	answers := c.queries.answers()
+	answers := c.queries.Answers()
 	for _, a := range answers {
 		c.record(a, in.Now)
 	}
@@ -68,16 +68,16 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 		s, connected := &in.Servers[i], followers(in.Servers, graph, i)
 		switch {
 		case len(connected) > 0 && !slices.EqualFunc(connected, c.asked[s.Name], sameFollower):
-			c.queries.expire(s.Name)
+			c.queries.Expire(s.Name)
 		case len(c.refused) > 0:
-			c.queries.next[s.Name] = min(c.queries.next[s.Name], in.Now+remedyRetry)
-		case c.queries.rests(in, s.Name, loginInterval):
+			c.queries.Next[s.Name] = min(c.queries.Next[s.Name], in.Now+remedyRetry)
+		case c.queries.Rests(in.clearSince, in.Now, s.Name, loginInterval):
 			continue
 		}
-		if c.queries.isDue(s, in.Now) {
+		if c.queries.IsDue(s, in.Now) {
 			c.asked[s.Name] = connected
 			q := &hostsQuestion{*s, c.setup.login, e.MatchPassword, channelUsers(user, in.Servers), connected, c.answers[s.Name]}
-			c.queries.start(ctx, s.Name, in.Now+loginInterval, func() (hostsAnswer, error) { return askHosts(ctx, in.Fleet, q) })
+			c.queries.Start(ctx, s.Name, in.Now+loginInterval, func() (hostsAnswer, error) { return askHosts(ctx, in.Fleet, q) })
 		}
 	}
 }
@@ -95,12 +95,12 @@ func (c *loginHosts) adopt(configured login, servers []topology.Server) {
 }
 
 func (c *loginHosts) record(a answer[hostsAnswer], now time.Duration) {
-	if a.err != nil {
-		c.queries.next[a.server] = now + c.queries.health[a.server].retry(loginInterval)
+	if a.Err != nil {
+		c.queries.Next[a.Server] = now + c.queries.Health[a.Server].Retry(loginInterval)
 		return
 	}
-	c.answers[a.server] = a.value
-	maps.Copy(c.seen, a.value.seen)
+	c.answers[a.Server] = a.Value
+	maps.Copy(c.seen, a.Value.seen)
 }
 
 // forgetAbsent drops the accounts of the servers that do not answer, which no remedy would reach. It reports whether there were any.
@@ -118,7 +118,7 @@ func (c *loginHosts) forgetAbsent(servers []topology.Server) (forgot bool) {
 func (c *loginHosts) forget(server string) {
 	if c.queries != nil {
 		delete(c.answers, server)
-		c.queries.expire(server)
+		c.queries.Expire(server)
 	}
 }
 
@@ -137,7 +137,7 @@ func (c *loginHosts) problem(server string) error {
 	if c.queries == nil {
 		return nil
 	}
-	return unanswered(c.queries.problem(server))
+	return unanswered(c.queries.Problem(server))
 }
 
 // judge compares the accounts of every server that can be the primary with the hosts of the others.
@@ -234,7 +234,7 @@ func (c *loginHosts) dropped(user string) bool {
 }
 
 func (c *loginHosts) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
-	r.Pending = r.Pending || c.queries.waiting()
+	r.Pending = r.Pending || c.queries.Waiting()
 	if len(c.undecided) > 0 && len(c.refused) == 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q is limited to certain hosts, "+
 			"and it is unknown whether they include %s: "+

@@ -90,7 +90,7 @@ func (r *hostsRig) Look(_ context.Context, server, sql string) ([]sqlrows.Table,
 func (r *hostsRig) look(t *testing.T) map[string]string {
 	t.Helper()
 	c := &r.checks.hosts
-	require.Eventually(t, func() bool { c.poll(t.Context(), r.checks.env, r.in); return !c.queries.waiting() },
+	require.Eventually(t, func() bool { c.poll(t.Context(), r.checks.env, r.in); return !c.queries.Waiting() },
 		time.Minute, time.Millisecond)
 	texts := map[string]string{}
 	for _, s := range r.in.Servers {

@@ -15,7 +15,7 @@ import (
 func (c *Checks) PathTo(s *topology.Server, asReplica bool) (p presence.Path) {
 	evidence := s.Evidence
 	if s.Up() {
-		evidence = loginEvidence(c.Logins.health[s.Name].problem())
+		evidence = loginEvidence(c.Logins.health[s.Name].Problem())
 	}
 	switch evidence {
 	case topology.Refused, topology.Closed, topology.TimedOut, topology.NameResolution:

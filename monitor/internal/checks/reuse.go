@@ -27,21 +27,21 @@ type binlogStart struct {
 }
 
 func (r *reuse) poll(ctx context.Context, _ *env.Env, in Input) {
-	for _, a := range r.queries.answers() {
-		if a.err == nil {
-			r.found.Compare(a.server, a.value.file, a.value.position)
-			delete(r.queries.next, a.server)
+	for _, a := range r.queries.Answers() {
+		if a.Err == nil {
+			r.found.Compare(a.Server, a.Value.file, a.Value.position)
+			delete(r.queries.Next, a.Server)
 		} else {
-			r.queries.next[a.server] = in.Now + r.queries.health[a.server].retry(binlogsInterval)
+			r.queries.Next[a.Server] = in.Now + r.queries.Health[a.Server].Retry(binlogsInterval)
 		}
 	}
 	i := snapshot.LikelyPrimary(in.Servers, in.Primary)
 	if i < 0 || !r.found.Observe(in.Servers, i) {
-		clear(r.queries.health)
+		clear(r.queries.Health)
 		return
 	}
-	if p := in.Servers[i]; r.queries.isDue(&p, in.Now) && !p.NoSpace && !r.acks.blocked(p.Name) {
-		r.queries.start(ctx, p.Name, in.Now+binlogsInterval, func() (binlogStart, error) {
+	if p := in.Servers[i]; r.queries.IsDue(&p, in.Now) && !p.NoSpace && !r.acks.blocked(p.Name) {
+		r.queries.Start(ctx, p.Name, in.Now+binlogsInterval, func() (binlogStart, error) {
 			return newestBinlogStart(ctx, in.Fleet.Scans(), p)
 		})
 	}

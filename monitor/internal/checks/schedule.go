@@ -24,7 +24,7 @@ type scheduled struct {
 
 // owedTo takes the address of a check's field, because checks replace their queries.
 func owedTo[T any](q **queries[T]) func(*topology.Server) bool {
-	return func(s *topology.Server) bool { return (*q).owes(s.Name) }
+	return func(s *topology.Server) bool { return (*q).Owes(s.Name) }
 }
 
 // Checked reports whether every check has answered for the present run of a server. Only the primary monitor runs them all.

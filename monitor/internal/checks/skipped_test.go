@@ -13,9 +13,9 @@ import (
 
 func TestSkippedCheckIsUnknown(t *testing.T) {
 	t.Parallel()
-	h := health{}.after(unanswered(allowance.ErrUsedUp))
-	require.Error(t, h.problem())
-	require.Zero(t, h.retry(time.Minute), "it queues again at once")
+	h := health{}.After(unanswered(allowance.ErrUsedUp))
+	require.Error(t, h.Problem())
+	require.Zero(t, h.Retry(time.Minute), "it queues again at once")
 
 	w := Writes{failures: 1}
 	w.record(&env.Env{}, &topology.Server{}, probeResult{err: allowance.ErrUsedUp})

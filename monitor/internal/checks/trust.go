@@ -35,16 +35,16 @@ func newTrust(logins *Logins) *trust {
 }
 
 func (t *trust) poll(ctx context.Context, e *env.Env, in Input) {
-	for _, a := range t.readings.answers() {
-		t.record(a.server, a.value, in.Now)
+	for _, a := range t.readings.Answers() {
+		t.record(a.Server, a.Value, in.Now)
 	}
 	if in.Fleet.Handshakes == nil || !in.TLS || len(in.Local) == 0 {
 		clear(t.found)
 		return
 	}
-	for s := range t.readings.due(in.Servers, in.Now) {
+	for s := range t.readings.Due(in.Servers, in.Now) {
 		h, replicas := in.Fleet.Handshakes.Last(s.Name), localVerifiers(&s, in, e.Policy.ReplicationTLSOptions)
-		t.readings.start(ctx, s.Name, in.Now+trustInterval, func() (m mismatch, _ error) {
+		t.readings.Start(ctx, s.Name, in.Now+trustInterval, func() (m mismatch, _ error) {
 			if slices.ContainsFunc(replicas, func(v verifier) bool { return v.refuses(h.Server) }) {
 				m.handshakeAt = h.At
 			}

@@ -35,13 +35,13 @@ func (u *unconfigured) poll(ctx context.Context, e *env.Env, in Input) {
 			u.memberUntil[s.ServerID] = now + 2*unconfiguredInterval
 		}
 	}
-	for _, a := range u.queries.answers() {
-		if a.err == nil {
-			u.record(a.server, in.Primary, a.value, now)
+	for _, a := range u.queries.Answers() {
+		if a.Err == nil {
+			u.record(a.Server, in.Primary, a.Value, now)
 		}
 	}
-	for s := range u.queries.due(in.Servers, now) {
-		u.queries.start(ctx, s.Name, now+unconfiguredInterval, func() ([]serversql.ReplicaHost, error) {
+	for s := range u.queries.Due(in.Servers, now) {
+		u.queries.Start(ctx, s.Name, now+unconfiguredInterval, func() ([]serversql.ReplicaHost, error) {
 			tables, err := in.Fleet.Look(ctx, s.Name, serversql.ShowReplicaHosts(s))
 			if err != nil || len(tables) == 0 {
 				return nil, err
@@ -69,7 +69,7 @@ func (c *Checks) FormerReplicas(server string) []serversql.ReplicaHost {
 }
 
 func (u *unconfigured) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
-	r.Pending = r.Pending || u.queries.waiting()
+	r.Pending = r.Pending || u.queries.Waiting()
 	for _, name := range e.Servers {
 		for _, replica := range serversql.UnconfiguredReplicas(u.outsiders(u.connected[name], s.Now), s.Servers) {
 			r.Notes = append(r.Notes, fmt.Sprintf("%s has a replica that is not in the configuration, %s: "+
@@ -79,6 +79,6 @@ func (u *unconfigured) report(e *env.Env, s *snapshot.Snapshot, r *Report) {
 }
 
 func (u *unconfigured) forget(server string) {
-	u.queries.outdate(server)
+	u.queries.Outdate(server)
 	delete(u.connected, server)
 }
