@@ -42,10 +42,8 @@ func (c *Checks) cleared(in Input) (names []string) {
 	if !in.Leads || c.env.Policy.ReplicationUser == "" { // without that account, some checks do not run
 		return nil
 	}
-	a, l := &c.allClear, &c.Logins
-	accounts := fmt.Sprint(l.accepted, l.refusals, l.unprivileged, l.untested(), c.proxy.refusing, c.oldLogins.changedAt,
-		len(c.Disks.unknown), len(c.hosts.refused))
-	changed := accounts != a.accounts || len(c.oldLogins.found) > 0
+	a, accounts := &c.allClear, fmt.Sprint(c.Logins.Summary(), len(c.Disks.unknown))
+	changed := accounts != a.accounts || len(c.Logins.Old()) > 0
 	a.accounts = accounts
 	for i := range in.Servers {
 		s := &in.Servers[i]
@@ -61,6 +59,6 @@ func (c *Checks) cleared(in Input) (names []string) {
 
 // unremarkable reports whether the checks of a server's sessions have answered, and have found nothing.
 func (c *Checks) unremarkable(s *topology.Server) bool {
-	answered := c.activity.queries.Passed(s.Name) && c.connections.queries.Passed(s.Name) && c.oldLogins.queries.Problem(s.Name) == nil
+	answered := c.activity.queries.Passed(s.Name) && c.connections.queries.Passed(s.Name) && c.Logins.AgesProblem(s.Name) == nil
 	return s.Up() && answered && c.activity.found[s.Name].empty() && !c.connections.full[s.Name]
 }

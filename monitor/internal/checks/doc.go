@@ -35,10 +35,12 @@
 //	connections    that max_connections is reached           restart
 //	events         that scheduled events do not run          restart
 //	intruders      the inspected holders of the locks        restart; an answer in flight counts, because it reports kills
-//	Logins         accepted and refused logins               restart, restore; all are dropped by a reload or a replacement
+//	account        accepted and refused logins               restart, restore; all are dropped by a reload or a replacement
 //	loginHosts     accounts, and the replicas' addresses     restart, restore; the accounts are dropped while it is down
 //	oldLogins      the ages of passwords and connections     restart, restore
 //	proxyLogins    that the PROXY header is refused          restart, gap
+//
+// The last four are in package logins, as are certificates and trust.
 //
 // Other facts are stored with their subject, and end with it. Acks, Writes, busy and events describe one primary, and so do the
 // foreign GTIDs in Errant, which count only while the replica has them. certificates and trust describe the last handshake.

@@ -39,12 +39,10 @@ func (c *Checks) forget(s *topology.Server, what change) {
 		{process, c.Acks.forgetWaits},
 		{process, c.Writes.forget},
 
-		{restarted | restored, c.Logins.testAgain},
+		{process | data, c.Logins.OutdateAccounts},
 		{replaced, func(string) { c.Logins.Reset() }},
-		{process | data, c.hosts.queries.Outdate},
-		{process | data, c.oldLogins.queries.Outdate},
-		{process, c.proxy.queries.Outdate},
-		{resumed, c.proxy.queries.Renew},
+		{process, c.Logins.OutdateProxy},
+		{resumed, c.Logins.RenewProxy},
 	} {
 		if what&fact.endedBy != 0 {
 			fact.end(s.Name)

@@ -38,9 +38,7 @@ func (c *Checks) Checked(s *topology.Server) bool {
 func (c *Checks) schedule() []scheduled {
 	return []scheduled{
 		{&c.Disks, ordinary, owedTo(&c.Disks.queries)},
-		{&c.Logins, ordinary, owedTo(&c.Logins.queries)},
-		{&c.hosts, ordinary, owedTo(&c.hosts.queries)},
-		{&c.proxy, ordinary, owedTo(&c.proxy.queries)},
+		{loginChecks{c.Logins}, ordinary, c.Logins.Owes},
 		{&c.Settings, guard, c.Settings.owes},              // a successor filters what it applies or logs
 		{&c.Acks, guard, c.Acks.owes},                      // semi-sync has fallen back, or an unknown client acknowledges
 		{c.kills, guard, owedTo(&c.kills.queries)},         // the primary has confirmed a commit without an acknowledgement
@@ -48,8 +46,7 @@ func (c *Checks) schedule() []scheduled {
 		{&c.unconfigured, ordinary, owedTo(&c.unconfigured.queries)},
 		{c.connections, guard, owedTo(&c.connections.queries)}, // a successor refuses clients
 		{c.activity, ordinary, owedTo(&c.activity.queries)},
-		{c.intruders, guard, owedTo(&c.intruders.queries)}, // an untrusted session holds the monitors' locks
-		{c.oldLogins, ordinary, owedTo(&c.oldLogins.queries)},
+		{c.intruders, guard, owedTo(&c.intruders.queries)},            // an untrusted session holds the monitors' locks
 		{&c.reuse, guard, owedTo(&c.reuse.queries)},                   // a restarted primary has reused GTIDs that a replica has
 		{c.closedBinlogs, guard, owedTo(&c.closedBinlogs.queries)},    // the primary confirms commits that no replica receives
 		{c.crashedTables, ordinary, owedTo(&c.crashedTables.queries)}, // the server is not used until the search has ended
@@ -60,7 +57,5 @@ func (c *Checks) schedule() []scheduled {
 		{c.damagedTables, ordinary, c.damagedTables.owes}, // it can take minutes, and a table can still be repaired after a promotion
 		{&c.events, ordinary, owedTo(&c.events.queries)},
 		{c.rollovers, ordinary, owedTo(&c.rollovers.queries)}, // its query only ends a fault that the probes or Settings have found
-		{c.certificates, ordinary, owedTo(&c.certificates.readings)},
-		{c.trust, ordinary, owedTo(&c.trust.readings)},
 	}
 }

@@ -74,7 +74,7 @@ func (p *Parts) trackReach(servers []topology.Server, local []string, now time.D
 	for i := range servers {
 		s := &servers[i]
 		sameAddress := cmp.Or(s.PrivateAddress, s.Address) == s.Address && p.Servers[i].Dial == nil
-		if own[i] = p.Checks.PathTo(s, sameAddress); slices.Contains(local, s.Name) {
+		if own[i] = p.Checks.Logins.PathTo(s, sameAddress); slices.Contains(local, s.Name) {
 			own[i] |= presence.SameHost
 		}
 	}

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"context"
@@ -251,7 +251,7 @@ func (r *hostsRig) admits(replica string) bool {
 func TestDoubtLeavesAWorkingLoginAlone(t *testing.T) {
 	t.Parallel()
 	r := newHostsRig("10.0.0.%", "")
-	r.checks.Logins.accepted = map[string]bool{"s1": true}
+	r.checks.account.accepted = map[string]bool{"s1": true}
 	require.Empty(t, r.look(t))
 	require.False(t, r.admits("s2"), "its host is unknown")
 
@@ -314,6 +314,6 @@ func TestSourceIsUnusableIfNoAccountHasThePrivilege(t *testing.T) {
 	var c Checks
 	c.hosts.setup.user = "repl"
 	c.hosts.answers = map[string]hostsAnswer{"lacks": withHosts("%"), "other host": withHosts("%", "10.%"), "granted since": withHosts("%")}
-	c.Logins.unprivileged = map[string]bool{"lacks": true, "other host": true, "unreadable": true}
+	c.account.unprivileged = map[string]bool{"lacks": true, "other host": true, "unreadable": true}
 	require.Equal(t, map[string]string{"lacks": "the account lacks REPLICATION SLAVE"}, c.findUnusableSources())
 }

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"cmp"
@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-ha/lockstep/internal/backend"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/internal/base/serversql"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
@@ -146,3 +148,5 @@ func askHosts(ctx context.Context, side executor.SideReader, q *hostsQuestion) (
 	}
 	return a, nil
 }
+
+func unavailable(err error) bool { return serversql.Unavailable(backend.Code(err)) }

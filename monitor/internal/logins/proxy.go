@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/backend"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -18,7 +18,7 @@ const proxyRetry = 10 * time.Second
 // proxyLogins checks that each server accepts the PROXY header which the ports send. Otherwise that would show
 // only after its promotion, when no client can log in.
 type proxyLogins struct {
-	queries  *queries[struct{}]
+	queries  *background.Queries[struct{}]
 	refusing map[string]bool
 }
 
@@ -28,7 +28,7 @@ func (p *proxyLogins) poll(ctx context.Context, e *env.Env, in Input) {
 		return
 	}
 	if p.queries == nil {
-		*p = proxyLogins{newQueries[struct{}](), map[string]bool{}}
+		*p = proxyLogins{background.NewQueries[struct{}](), map[string]bool{}}
 	}
 	for _, a := range p.queries.Answers() {
 		if refused := errors.Is(a.Err, backend.ErrProxyHeaderRefused); refused || a.Err == nil {
@@ -39,17 +39,13 @@ func (p *proxyLogins) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 	}
 	for s := range p.queries.Due(in.Servers, in.Now) {
-		if p.queries.Rests(in.clearSince, in.Now, s.Name, loginInterval) {
+		if p.queries.Rests(in.AllClear, in.Now, s.Name, loginInterval) {
 			continue
 		}
 		p.queries.Start(ctx, s.Name, in.Now+loginInterval, func() (struct{}, error) {
 			return struct{}{}, in.Fleet.LogInThroughProxy(ctx, s.Name)
 		})
 	}
-}
-
-func (p *proxyLogins) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
-	r.Pending = r.Pending || p.queries.Waiting()
 }
 
 // annotate puts the fault on the server, where readiness finds it.

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"cmp"
@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/planning"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
@@ -28,8 +28,8 @@ const (
 // oldLogins finds replicas that are connected with a password from before a change. They would be refused at their
 // next connection, and commits that need their acknowledgement would hang.
 type oldLogins struct {
-	logins  *Logins
-	queries *queries[askedAges]
+	logins  *account
+	queries *background.Queries[askedAges]
 	ages    map[string]askedAges
 	// dated is the IO thread of each replica whose age its source has shown.
 	dated map[string]uint64
@@ -69,8 +69,8 @@ type askedAges struct {
 	replicas dating
 }
 
-func newOldLogins(l *Logins) *oldLogins {
-	return &oldLogins{logins: l, queries: newQueries[askedAges](), ages: map[string]askedAges{}, changedAt: map[string]time.Duration{},
+func newOldLogins(l *account) *oldLogins {
+	return &oldLogins{logins: l, queries: background.NewQueries[askedAges](), ages: map[string]askedAges{}, changedAt: map[string]time.Duration{},
 		reloaded: map[string]uint64{}, worked: map[string]workedLogin{}, dated: map[string]uint64{},
 		verdicts: map[string]accounts.Verdict{}, accountsChanged: func(string) {}}
 }
@@ -98,7 +98,7 @@ func (c *oldLogins) poll(ctx context.Context, e *env.Env, in Input) {
 		name, flavor := in.Servers[i].Name, in.Servers[i].Flavor
 		if len(c.found) > 0 {
 			c.queries.Next[name] = min(c.queries.Next[name], in.Now+oldLoginInterval)
-		} else if c.queries.Rests(in.clearSince, in.Now, name, passwordInterval) {
+		} else if c.queries.Rests(in.AllClear, in.Now, name, passwordInterval) {
 			continue
 		}
 		if c.queries.IsDue(&in.Servers[i], in.Now) {
@@ -180,7 +180,7 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 		}
 		if !reloaded && (!changed || !older) {
 			onlyChannel := len(replica.Replication) == 1 // otherwise the thread may be that of another one
-			if onlyChannel && c.worked[replica.Name].current && link.User == c.user && c.logins.Works(source) {
+			if onlyChannel && c.worked[replica.Name].current && link.User == c.user && c.logins.works(source) {
 				c.current = append(c.current, replica.Name)
 			}
 			continue
@@ -212,7 +212,7 @@ func (c *oldLogins) mayBeSuperseded(replica string) bool {
 	return reloaded
 }
 
-func (c *oldLogins) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
+func (c *oldLogins) report(r *Report) {
 	for name := range c.queries.Pending {
 		_, answered := c.ages[name]
 		r.Pending = r.Pending || !answered
@@ -229,7 +229,7 @@ func (c *oldLogins) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
 
 // accountInDoubt reports whether the configured login works from the monitor's host, but perhaps not from that of a replica.
 func (c *oldLogins) accountInDoubt(replica string) bool {
-	return c.verdicts[replica].Reason != "" && c.logins.Works(c.found[replica].Source)
+	return c.verdicts[replica].Reason != "" && c.logins.works(c.found[replica].Source)
 }
 
 // annotate puts the fault on the server, where readiness finds it.

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"context"
@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
-	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
 )
 
 // remedyRetry replaces loginInterval while a host is refused or a privilege is missing, so that the fault ends soon after its remedy.
 const remedyRetry = 5 * time.Second
 
-// loginHosts checks that the replication account covers the hosts of the servers. Logins shows only that it covers the monitor's.
+// loginHosts checks that the replication account covers the hosts of the servers. A login shows only that it covers the monitor's.
 type loginHosts struct {
-	queries *queries[hostsAnswer]
+	queries *background.Queries[hostsAnswer]
 	// setup is the configuration to which the findings belong.
 	setup hostsSetup
 	// answers are by server.
@@ -71,7 +71,7 @@ func (c *loginHosts) poll(ctx context.Context, e *env.Env, in Input) {
 			c.queries.Expire(s.Name)
 		case len(c.refused) > 0:
 			c.queries.Next[s.Name] = min(c.queries.Next[s.Name], in.Now+remedyRetry)
-		case c.queries.Rests(in.clearSince, in.Now, s.Name, loginInterval):
+		case c.queries.Rests(in.AllClear, in.Now, s.Name, loginInterval):
 			continue
 		}
 		if c.queries.IsDue(s, in.Now) {
@@ -89,12 +89,12 @@ func (c *loginHosts) adopt(configured login, servers []topology.Server) {
 		addresses = append(addresses, servers[i].Name, peerAddress(&servers[i]))
 	}
 	if c.setup.login != configured || !slices.Equal(c.setup.addresses, addresses) {
-		*c = loginHosts{queries: newQueries[hostsAnswer](), setup: hostsSetup{configured, addresses},
+		*c = loginHosts{queries: background.NewQueries[hostsAnswer](), setup: hostsSetup{configured, addresses},
 			answers: map[string]hostsAnswer{}, asked: map[string][]accounts.Follower{}, seen: map[string]sighting{}}
 	}
 }
 
-func (c *loginHosts) record(a answer[hostsAnswer], now time.Duration) {
+func (c *loginHosts) record(a background.Answer[hostsAnswer], now time.Duration) {
 	if a.Err != nil {
 		c.queries.Next[a.Server] = now + c.queries.Health[a.Server].Retry(loginInterval)
 		return
@@ -137,7 +137,7 @@ func (c *loginHosts) problem(server string) error {
 	if c.queries == nil {
 		return nil
 	}
-	return unanswered(c.queries.Problem(server))
+	return background.Unanswered(c.queries.Problem(server))
 }
 
 // judge compares the accounts of every server that can be the primary with the hosts of the others.
@@ -150,7 +150,7 @@ func (c *loginHosts) judge(servers []topology.Server, primary string, tls bool) 
 		if !hosts.Limited() || target.Name != primary && (target.Promotion == topology.MustNot || target.Maintenance) {
 			continue
 		}
-		hosts = hosts.Without(hosts.CommonFlaws()) // the configuration is as likely to be wrong, and Logins reports that
+		hosts = hosts.Without(hosts.CommonFlaws()) // the configuration is as likely to be wrong, and the test login reports that
 		blamed := c.blamed(target.Name, primary)
 		for k := range servers {
 			s := &servers[k]
@@ -233,7 +233,7 @@ func (c *loginHosts) dropped(user string) bool {
 	return false
 }
 
-func (c *loginHosts) report(_ *env.Env, _ *snapshot.Snapshot, r *Report) {
+func (c *loginHosts) report(r *Report) {
 	r.Pending = r.Pending || c.queries.Waiting()
 	if len(c.undecided) > 0 && len(c.refused) == 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("replication_user %q is limited to certain hosts, "+

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -18,8 +19,8 @@ const trustInterval = 10 * time.Second
 // trust checks that a replica on this host would accept the certificates of the other servers. It judges the last handshake
 // instead of trying one with the replica's CA, because a server counts failed handshakes towards max_connect_errors.
 type trust struct {
-	logins   *Logins
-	readings *queries[mismatch]
+	logins   *account
+	readings *background.Queries[mismatch]
 	found    map[string]mismatch
 }
 
@@ -30,8 +31,8 @@ type mismatch struct {
 	confirmed bool
 }
 
-func newTrust(logins *Logins) *trust {
-	return &trust{logins, newQueries[mismatch](), map[string]mismatch{}}
+func newTrust(logins *account) *trust {
+	return &trust{logins, background.NewQueries[mismatch](), map[string]mismatch{}}
 }
 
 func (t *trust) poll(ctx context.Context, e *env.Env, in Input) {
@@ -65,9 +66,6 @@ func (t *trust) record(server string, m mismatch, now time.Duration) {
 		t.logins.hurry(server, 0)
 	}
 }
-
-// report adds nothing: the findings go into the monitor's announcement.
-func (*trust) report(*env.Env, *snapshot.Snapshot, *Report) {}
 
 // verifier is what a replica demands of its source's certificate. An empty field demands nothing.
 type verifier struct{ caFile, host string }

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/util/dialer"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/env"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -15,15 +16,15 @@ import (
 // certificates reports the certificates of the connections to the servers before they expire. It learns them from the logins that the
 // monitor makes anyway: each minute, or each hour in a secondary that rests. Only while one is due does it ask for more logins.
 type certificates struct {
-	logins *Logins
+	logins *account
 	// readings read files and verify chains, which a tick must not wait for.
-	readings  *queries[tlsNeeds]
-	refreshes *queries[struct{}]
+	readings  *background.Queries[tlsNeeds]
+	refreshes *background.Queries[struct{}]
 	seen      map[string]tlsNeeds
 }
 
-func newCertificates(logins *Logins) *certificates {
-	return &certificates{logins, newQueries[tlsNeeds](), newQueries[struct{}](), map[string]tlsNeeds{}}
+func newCertificates(logins *account) *certificates {
+	return &certificates{logins, background.NewQueries[tlsNeeds](), background.NewQueries[struct{}](), map[string]tlsNeeds{}}
 }
 
 func (c *certificates) poll(ctx context.Context, e *env.Env, in Input) {

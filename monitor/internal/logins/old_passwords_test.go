@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"slices"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-ha/lockstep/internal/backend"
 	"github.com/lockstep-ha/lockstep/internal/base/accounts"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
 )
@@ -22,7 +23,7 @@ func oldLoginsRig() (*oldLogins, Input, topology.Graph) {
 			Evidence: topology.Answered, EverSeen: true, ServerID: 2,
 			Replication: []topology.Replication{{Host: "a", Port: 1, User: "repl", SourceServerID: 1, IO: "Yes", SQL: "Yes"}}},
 	}}
-	c := newOldLogins(&Logins{queries: newQueries[refusal](), accepted: map[string]bool{"s1": true}, refusals: map[string]int{},
+	c := newOldLogins(&account{queries: background.NewQueries[refusal](), accepted: map[string]bool{"s1": true}, refusals: map[string]int{},
 		acceptedAt: map[string]time.Duration{"s1": 199 * time.Second}})
 	c.judgeLogin = func(string, string, *topology.Replication) accounts.Verdict {
 		return accounts.Verdict{Works: topology.Yes}

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/ability"
 	"github.com/lockstep-ha/lockstep/internal/sqlrows"
 	"github.com/lockstep-ha/lockstep/internal/test/stubfleet"
+	"github.com/lockstep-ha/lockstep/monitor/internal/background"
 	"github.com/lockstep-ha/lockstep/monitor/internal/executor"
 	"github.com/lockstep-ha/lockstep/monitor/internal/snapshot/snapshottest"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -36,10 +37,10 @@ func (f *loginFleet) LogInAsReplica(context.Context, string, string, string, boo
 
 func TestRefusalDoesNotHideAnUntestedServer(t *testing.T) {
 	t.Parallel()
-	l := Logins{refused: map[string]refusal{"s3": {err: errors.New("account is locked"), anywhere: true}}}
-	require.False(t, l.Unverified())
+	l := account{refused: map[string]refusal{"s3": {err: errors.New("account is locked"), anywhere: true}}}
+	require.False(t, l.unverified())
 	l.refused["s2"] = refusal{err: backend.ErrNoReplicaCertificate}
-	require.True(t, l.Unverified())
+	require.True(t, l.unverified())
 }
 
 // TestChangedReplicationPassword: that the account of replicas has another password is a fault
@@ -47,7 +48,7 @@ func TestRefusalDoesNotHideAnUntestedServer(t *testing.T) {
 func TestChangedReplicationPassword(t *testing.T) {
 	t.Parallel()
 	e, fleet := snapshottest.Env(), &loginFleet{}
-	var l Logins
+	var l account
 	e.Policy.ReplicationUser = "repl"
 	servers := []topology.Server{{Name: "s1", Evidence: topology.Answered, ServerID: 1},
 		{Name: "s2", Evidence: topology.Answered, ServerID: 2}}
@@ -81,7 +82,7 @@ func TestChangedReplicationPassword(t *testing.T) {
 	servers[1].Replication = []topology.Replication{{IO: "Yes", SourceServerID: servers[0].ServerID}}
 	look()
 	require.NotContains(t, l.refused, "s1", "a replica is connected to it")
-	l.Reset() // as after a reload
+	l = account{} // as after a reload
 	servers[1].Replication = nil
 	look()
 	faults, notes = l.findings("repl", nil)
@@ -98,13 +99,13 @@ func TestEveryRefusalOfALoginCounts(t *testing.T) {
 		1040: false, 1041: false, 1043: false, 1053: false, 1135: false, 1159: false, 1203: false, 1226: false, 1927: false,
 		2013: false, 3032: false,
 	} {
-		e, l := snapshottest.Env(), Logins{}
+		e, l := snapshottest.Env(), account{}
 		e.Policy.ReplicationUser = "repl"
 		l.poll(t.Context(), e, Input{})
-		l.record(e, answer[refusal]{Server: "s1"}, 0)
+		l.record(e, background.Answer[refusal]{Server: "s1"}, 0)
 		err := &mysql.MySQLError{Number: code}
 		for range 2 {
-			l.record(e, answer[refusal]{"s2", refusal{err: err}, err}, 0)
+			l.record(e, background.Answer[refusal]{"s2", refusal{err: err}, err}, 0)
 		}
 		faults, _ := l.findings("repl", nil)
 		require.Equal(t, refuses, len(faults) == 1, code)
@@ -117,13 +118,13 @@ func TestEveryRefusalOfALoginCounts(t *testing.T) {
 
 func TestGrantIsNoticedSoon(t *testing.T) {
 	t.Parallel()
-	e, fleet, l := snapshottest.Env(), &loginFleet{err: backend.ErrNoReplicationPrivilege}, Logins{}
+	e, fleet, l := snapshottest.Env(), &loginFleet{err: backend.ErrNoReplicationPrivilege}, account{}
 	e.Policy.ReplicationUser = "repl"
 	servers := []topology.Server{{Name: "s1", Evidence: topology.Answered}}
 	in := Input{Fleet: executor.NewFleet(fleet), Servers: servers, Leads: true}
 	for _, unverified := range []bool{true, false} {
 		require.Eventually(t, func() bool { l.poll(t.Context(), e, in); return !l.queries.Waiting() }, time.Minute, time.Millisecond)
-		require.Equal(t, unverified, l.Unverified())
+		require.Equal(t, unverified, l.unverified())
 		fleet.err, e.Clock = nil, snapshottest.Clock(e.Clock.Now()+5*time.Second)
 	}
 }

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"crypto/tls"

@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"crypto/x509"
@@ -15,7 +15,7 @@ import (
 func (c *Checks) PathTo(s *topology.Server, asReplica bool) (p presence.Path) {
 	evidence := s.Evidence
 	if s.Up() {
-		evidence = loginEvidence(c.Logins.health[s.Name].Problem())
+		evidence = loginEvidence(c.account.health[s.Name].Problem())
 	}
 	switch evidence {
 	case topology.Refused, topology.Closed, topology.TimedOut, topology.NameResolution:

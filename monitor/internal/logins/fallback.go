@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"slices"
@@ -24,13 +24,13 @@ func (c *Checks) preferOwnLogin(sv *topology.Server) topology.Tri {
 	switch {
 	case last.outdated, otherUser && c.hosts.dropped(last.user):
 		return topology.No
-	case len(c.Logins.refusing()) > 0:
+	case len(c.account.refusing()) > 0:
 		return topology.Yes
 	case !otherUser && c.oldLogins.mayBeSuperseded(sv.Name):
 		return topology.No
 	case len(c.hosts.refused) > 0:
 		return topology.Yes
-	case seen && (c.Logins.Unverified() || otherUser && slices.Contains(c.hosts.undecided, sv.Name)):
+	case seen && (c.account.unverified() || otherUser && slices.Contains(c.hosts.undecided, sv.Name)):
 		return topology.Yes
 	}
 	return topology.Unknown
@@ -40,7 +40,7 @@ func (c *Checks) preferOwnLogin(sv *topology.Server) topology.Tri {
 func (c *Checks) judgeLogin(source, replica string, link *topology.Replication) accounts.Verdict {
 	a, answered := c.hosts.answers[source]
 	user := a.accounts[c.hosts.setup.user]
-	tried := c.Logins.Works(source) && !c.Logins.unprivileged[source]
+	tried := c.account.works(source) && !c.account.unprivileged[source]
 	switch {
 	case c.hosts.queries != nil && (!answered || user.Limited() && c.hosts.queries.Pending[source]):
 		return accounts.Verdict{}
@@ -67,14 +67,14 @@ func (c *Checks) needsLogin(sv *topology.Server, primary string) bool {
 	}
 	works := c.judgeLogin(primary, sv.Name, link).Works
 	untried := works == topology.Unknown && (otherTLS || link.User != p.ReplicationUser)
-	return (works == topology.Yes || untried) && c.Logins.refusing()[primary] == ""
+	return (works == topology.Yes || untried) && c.account.refusing()[primary] == ""
 }
 
 // findUnusableSources says, by server, why no replica could use the configured account there. A missing privilege counts only if
 // both the monitor's own login and all accounts of that name show it.
 func (c *Checks) findUnusableSources() map[string]string {
-	reasons := c.Logins.refusing()
-	for server := range c.Logins.unprivileged {
+	reasons := c.account.refusing()
+	for server := range c.account.unprivileged {
 		user := c.hosts.answers[server].accounts[c.hosts.setup.user]
 		if len(user.Hosts) > 0 && user.CommonFlaws()&accounts.NoPrivilege != 0 {
 			reasons[server] = "the account lacks REPLICATION SLAVE"

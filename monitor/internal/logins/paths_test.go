@@ -1,4 +1,4 @@
-package checks
+package logins
 
 import (
 	"context"
@@ -46,16 +46,16 @@ func TestDatabaseHostKeepsTryingNewConnections(t *testing.T) {
 		e, fleet := snapshottest.Env(), &loginFleet{}
 		e.Policy.ReplicationUser = "repl"
 		c := New(e)
-		in := Input{Fleet: executor.NewFleet(fleet), Servers: twoHosts(), Local: x.local, clearSince: map[string]time.Duration{"s2": 0}}
+		in := Input{Fleet: executor.NewFleet(fleet), Servers: twoHosts(), Local: x.local, AllClear: map[string]time.Duration{"s2": 0}}
 		for range 2 + background.ToleratedFailures {
 			in.Now += loginInterval
 			e.Clock = snapshottest.Clock(in.Now)
-			c.Logins.poll(t.Context(), e, in)
+			c.account.poll(t.Context(), e, in)
 			require.Eventually(t, func() bool {
-				for _, a := range c.Logins.queries.Answers() {
-					c.Logins.record(e, a, in.Now)
+				for _, a := range c.account.queries.Answers() {
+					c.account.record(e, a, in.Now)
 				}
-				return !c.Logins.queries.Waiting()
+				return !c.account.queries.Waiting()
 			}, time.Minute, time.Millisecond)
 			fleet.err = x.err
 		}
