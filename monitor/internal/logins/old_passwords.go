@@ -70,9 +70,9 @@ type askedAges struct {
 }
 
 func newOldLogins(l *account) *oldLogins {
-	return &oldLogins{logins: l, queries: background.NewQueries[askedAges](), ages: map[string]askedAges{}, changedAt: map[string]time.Duration{},
-		reloaded: map[string]uint64{}, worked: map[string]workedLogin{}, dated: map[string]uint64{},
-		verdicts: map[string]accounts.Verdict{}, accountsChanged: func(string) {}}
+	return &oldLogins{logins: l, queries: background.NewQueries[askedAges](), ages: map[string]askedAges{},
+		changedAt: map[string]time.Duration{}, reloaded: map[string]uint64{}, worked: map[string]workedLogin{},
+		dated: map[string]uint64{}, verdicts: map[string]accounts.Verdict{}, accountsChanged: func(string) {}}
 }
 
 func (c *oldLogins) poll(ctx context.Context, e *env.Env, in Input) {

@@ -132,8 +132,8 @@ func (l *account) poll(ctx context.Context, e *env.Env, in Input) {
 	}
 	f := asReplica{in.Fleet, e.Policy.ReplicationTLSOptions}
 	if l.queries == nil || l.tls != tls {
-		*l = account{background.NewQueries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{}, map[string]bool{}, map[string]background.Health{},
-			map[string]time.Duration{}, map[string]time.Duration{}}
+		*l = account{background.NewQueries[refusal](), tls, map[string]bool{}, map[string]refusal{}, map[string]int{},
+			map[string]bool{}, map[string]background.Health{}, map[string]time.Duration{}, map[string]time.Duration{}}
 	}
 	now := e.Clock.Now()
 	for _, a := range l.queries.Answers() {
