@@ -108,6 +108,7 @@ func TestLoginsShowWhoHasMissedAPassword(t *testing.T) {
 	t.Parallel()
 	c := testdb.NewCluster(t, 3, testdb.ClusterOptions{})
 	primary, replica, witness := c.Servers[0], c.Servers[1], c.Servers[2]
+	primary.MustExec(t, "GRANT ALL ON *.* TO "+testdb.MonitorUser) // Observe does not wait for a prober that looks for a new grant
 	require.NoError(t, c.WaitSync(t.Context()))
 	witness.MustExec(t, "STOP REPLICA", "RESET REPLICA ALL")
 	r := newTrialRig(t, c.Servers...)
