@@ -105,7 +105,7 @@ func TestEveryRefusalOfALoginCounts(t *testing.T) {
 		l.record(e, background.Answer[refusal]{Server: "s1"}, 0)
 		err := &mysql.MySQLError{Number: code}
 		for range 2 {
-			l.record(e, background.Answer[refusal]{"s2", refusal{err: err}, err}, 0)
+			l.record(e, background.Answer[refusal]{Server: "s2", Value: refusal{err: err}, Err: err}, 0)
 		}
 		faults, _ := l.findings("repl", nil)
 		require.Equal(t, refuses, len(faults) == 1, code)
