@@ -3,7 +3,7 @@ package main
 // portMutants break the rules of the write and read ports.
 var portMutants = []mutant{
 	{"the write port passes no request after the lease", test{forward, "TestNothingPassesAfterAFreeze"}, []edit{
-		{"internal/app/forward/order.go", "return now < to.openUntil && !to.frozen(now)", "return !to.frozen(now)"},
+		{"internal/app/forward/order.go", "return now < min(to.openUntil, r.holdsFrom) && !to.frozen(now)", "return !to.frozen(now)"},
 	}},
 	{"a drain trusts no answer that is older than the last request", test{forward, "TestRequestDuringTheQuestionKeepsTheConnection"}, []edit{
 		{"internal/app/forward/retire.go", "case w.chunks != mark:", "case false:"},
