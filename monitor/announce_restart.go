@@ -29,11 +29,9 @@ func (in *inbox) noteStopHook(s *snapshot.Snapshot, c Command) {
 	}
 }
 
-// takesOut names the server that an operator may stop as soon as the command is answered; "" for none.
+// takesOut names the server that an operator may stop as soon as the command is answered, or could without DryRun; "" for none.
 func (c Command) takesOut() string {
 	switch {
-	case c.DryRun:
-		return ""
 	case c.Action == ActSwitchover:
 		return c.From
 	case c.Action == ActMaintenance && c.Value != "off" && c.Value != "", c.Action == ActAnnounceRestart:

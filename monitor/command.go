@@ -91,6 +91,8 @@ type Reply struct {
 	ID   string          `json:"id,omitempty"`
 	Plan *operation.Plan `json:"plan,omitempty"`
 	Text string          `json:"text"`
+	// Warning says why writes will stop with a server that the command takes out of service; "" if they will go on.
+	Warning string `json:"warning,omitempty"`
 }
 
 // maxWaiting is how many commands wait for the loop, which takes one at a time.

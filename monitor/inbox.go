@@ -98,13 +98,8 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 		in.Runner.Persist(ctx, x) // the operator may stop the servers or this monitor as soon as it has answered
 		answer.reply.Text += in.Store.Caveat(s)
 	}
-	if server := a.cmd.takesOut(); server != "" && answer.err == nil && s.Election.Role != election.Secondary {
-		switch remark, worthRepeating := in.leader.AllowWork(ctx, x, server); {
-		case worthRepeating && a.cmd.Action == ActSwitchover: // the stop hook tries again
-			answer = answered{err: fmt.Errorf("%w: %s", ErrBusy, remark)}
-		case remark != "":
-			answer.reply.Text = strings.TrimSuffix(answer.reply.Text, nothingChanged) + "; " + remark
-		}
+	if a.cmd.takesOut() != "" && answer.err == nil && s.Election.Role != election.Secondary {
+		answer = in.prepareStop(ctx, x, a.cmd, answer.reply)
 	}
 	in.Runner.Publish()
 	send := func(remark string) {
@@ -115,6 +110,28 @@ func (in *inbox) serve(ctx context.Context, x *executor.Executor) {
 	if !othersFollow || !in.HoldReply(s, a.cmd.Server, a.at, a.patience, send) {
 		send("")
 	}
+}
+
+// prepareStop completes a command after which a server may stop, and adds to its reply what becomes of the writes.
+func (in *inbox) prepareStop(ctx context.Context, x *executor.Executor, c Command, reply Reply) answered {
+	server, successor := c.takesOut(), ""
+	if reply.Plan != nil {
+		successor = reply.Plan.To
+	}
+	reply.Warning = in.leader.StopWarning(x.Snapshot, server, successor)
+	if c.Action == ActMaintenance && server == x.Snapshot.Primary.Current {
+		reply.Warning = server + " is the primary, and the write port serves no clients while it is in maintenance"
+	}
+	if c.DryRun {
+		return answered{reply: reply}
+	}
+	switch remark, worthRepeating := in.leader.AllowWork(ctx, x, server); {
+	case worthRepeating && c.Action == ActSwitchover: // the stop hook tries again
+		return answered{err: fmt.Errorf("%w: %s", ErrBusy, remark)}
+	case remark != "":
+		reply.Text = strings.TrimSuffix(reply.Text, nothingChanged) + "; " + remark
+	}
+	return answered{reply: reply}
 }
 
 // try answers a command unless it should wait. A slow server must not delay the commands behind it.

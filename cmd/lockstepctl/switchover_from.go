@@ -22,6 +22,7 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 		return err
 	}
 	run := &stoppingServer{a: a, c: c, cluster: cluster, command: command, flags: f}
+	defer func() { a.warnIfAny(run.warning) }() // once, and as the journal's last line
 	vacating := rolling.Vacating{
 		Server: command.From, Limit: f.limit, View: run.view, Switchover: run.switchover,
 		Report: func(line string) { _, _ = fmt.Fprintln(a.stderr, clean(line)) },
@@ -51,7 +52,7 @@ func (a *app) switchFrom(ctx context.Context, c *apiclient.Client, command monit
 			return a.printReply(reply)
 		}
 	case needless != "":
-		a.announceRestart(ctx, c, cluster, command.From)
+		run.warning = a.announceRestart(ctx, c, cluster, command.From).Warning
 	}
 	_, refused := errors.AsType[*apiclient.Problem](err)
 	switch {
@@ -76,6 +77,8 @@ type stoppingServer struct {
 	// paired is true if the server is one of a pair with semi-sync, and primary is the last primary that a view has shown.
 	paired  bool
 	primary string
+	// warning is that of the last reply.
+	warning string
 	// document is the last attempt in JSON or YAML. A program expects one document, however many attempts there are.
 	document bytes.Buffer
 }
@@ -142,7 +145,11 @@ func (s *stoppingServer) checkAccess(ctx context.Context) error {
 func (s *stoppingServer) send(ctx context.Context) (monitor.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.a.timeout)
 	defer cancel()
-	return s.c.Command(ctx, s.cluster, s.command)
+	reply, err := s.c.Command(ctx, s.cluster, s.command)
+	if err == nil {
+		s.warning = reply.Warning
+	}
+	return reply, err
 }
 
 // clusterWith returns the cluster of --cluster, or else the only one that has a server. A stop hook names only its server.

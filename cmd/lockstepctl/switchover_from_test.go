@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 
@@ -73,6 +74,22 @@ func TestSwitchoverFromReleasesThePrimaryOfAPair(t *testing.T) {
 	require.Equal(t, []monitor.Command{
 		{Action: monitor.ActSwitchover, Server: "s2", From: "s1"}, {Action: monitor.ActSwitchover, From: "s1"},
 	}, s.sent())
+}
+
+func TestCommandsShowThatWritesWillStop(t *testing.T) {
+	const shown = "lockstepctl: warning: writes will stop\n"
+	for _, args := range []string{"switchover --from s2", "switchover --from s2 --dry-run", "maintenance set s2"} {
+		r := newStub(t, http.StatusOK, monitor.Reply{Text: "done", Warning: "writes will stop"}).ctl(t, args)
+		require.Equal(t, exitOK, r.code, args)
+		require.Equal(t, shown, r.stderr, args)
+	}
+	reply := started()
+	reply.Warning = "writes will stop"
+	s := newStub(t, http.StatusAccepted, reply, moved(3, operation.Undone), moved(3, operation.Done))
+	r := s.ctl(t, "switchover --from s1")
+	require.Equal(t, exitOK, r.code)
+	require.Equal(t, 1, strings.Count(r.stderr, shown), r.stderr)
+	require.Len(t, s.sent(), 2, "the warning costs no request")
 }
 
 func TestSwitchoverFromDryRunOnAReplicaChecksTheToken(t *testing.T) {

@@ -28,13 +28,15 @@ func MajorityOf(t election.Tally) Majority {
 	return Majority{Held: t.Held, Needed: voters/2 + 1}
 }
 
-// MajorityWithout is the forecast for the time in which a member is stopped.
-func MajorityWithout(t election.Tally, stopped Vote) Majority {
-	if stopped.Running {
-		t.Running -= stopped.Weight
-	}
-	if stopped.Held {
-		t.Held = max(t.Held-stopped.Weight, 0)
+// MajorityWithout is the forecast for the time in which some members are stopped.
+func MajorityWithout(t election.Tally, stopped ...Vote) Majority {
+	for _, v := range stopped {
+		if v.Running {
+			t.Running -= v.Weight
+		}
+		if v.Held {
+			t.Held = max(t.Held-v.Weight, 0)
+		}
 	}
 	return MajorityOf(t)
 }

@@ -87,12 +87,16 @@ func (l *Leader) reasonToPart(s *snapshot.Snapshot) (why string, again time.Dura
 
 // plannedWork says why the partner of the primary can stop at any moment; "" if it is in service, or if there is none.
 func (l *Leader) plannedWork(s *snapshot.Snapshot) string {
-	sv, _ := s.Partner()
-	if sv == nil {
-		return ""
+	if sv, _ := s.Partner(); sv != nil {
+		return l.workOn(s, sv)
 	}
+	return ""
+}
+
+// workOn says why a server can stop at any moment; "" if it is in service.
+func (l *Leader) workOn(s *snapshot.Snapshot, sv *topology.Server) string {
 	switch run := l.runner.On(sv.Name); {
-	case sv.Maintenance || l.store.State().Overrides[sv.Name].OperatorsMaintenance():
+	case sv.Maintenance && !sv.Witness || l.store.State().Overrides[sv.Name].OperatorsMaintenance():
 		return sv.Name + " is in maintenance"
 	case sv.Rebuilding != "" || run != nil && run.Plan.Kind == operation.Rebuild:
 		return sv.Name + " is being rebuilt"
@@ -115,7 +119,11 @@ func (l *Leader) AllowWork(ctx context.Context, x *executor.Executor, server str
 		worthRepeating = s.Servers[partner].Up() && l.planner.MayGoAlone(s)
 		return "commits will wait whenever " + server + " is stopped, because " + err.Error(), worthRepeating
 	}
-	return s.Primary.Current + " confirms commits alone, and cannot be replaced, until " + server + " is back and has caught up", false
+	effect := " confirms commits alone"
+	if !majorityWithout(s, server).Kept() { // it will get no commits to confirm
+		effect = " has semi-sync off"
+	}
+	return s.Primary.Current + effect + ", and cannot be replaced, until " + server + " is back and has caught up", false
 }
 
 // allowRebuild lets the primary go on alone before its partner is rebuilt.

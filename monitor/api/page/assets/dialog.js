@@ -56,7 +56,10 @@ async function execute(cluster, command) {
   $("cancel").focus();
   report(el("p.muted", "Sending…"));
   const outcome = await send(cluster, command).then(
-    (reply) => el("p.notice.accent", reply.id ? "Started. The timeline shows the progress and the outcome." : reply.text),
+    (reply) => [
+      el("p.notice.accent", reply.id ? "Started. The timeline shows the progress and the outcome." : reply.text),
+      reply.warning && el("p", el("strong", "Warning: "), reply.warning),
+    ],
     (error) => [errorView(error), !error.fromDaemon && el("p", "The command may have run. Check the cluster before you repeat it.")],
   );
   if (mine !== turn) return;
