@@ -21,6 +21,7 @@ func (b *explainer) trackOutage(v *View, s *snapshot.Snapshot) {
 		view.FactsOf(v).Outage.Primary = cmp.Or(b.Failover.Subject(), view.FactsOf(v).Outage.Primary)
 	}
 	view.FactsOf(v).Outage.TooEarly = !verdict.Due(now)
+	view.FactsOf(v).Outage.Setback = b.leader.Setback(now)
 	if p, _ := s.Current(); p != nil {
 		if at := p.StartedAt + b.Env.Policy.FailoverTimeout; at > now && b.Failover.RecoveryDue(s, at) && b.leader.SwitchoverEndsWait(s) {
 			view.FactsOf(v).Outage.SwitchoverIn = at - now

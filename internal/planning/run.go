@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-ha/lockstep/internal/base/allowance"
 	"github.com/lockstep-ha/lockstep/internal/base/evidence"
 	"github.com/lockstep-ha/lockstep/internal/base/reconcile"
+	"github.com/lockstep-ha/lockstep/internal/base/report"
 	"github.com/lockstep-ha/lockstep/internal/presence"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 	"github.com/lockstep-ha/lockstep/topology"
@@ -305,6 +306,21 @@ func (r *Run) Stopped() string {
 
 // Powerless names the server that has refused a step for a missing privilege, "" for none, and says when.
 func (r *Run) Powerless() (server string, at time.Duration) { return r.powerless, r.powerlessAt }
+
+// Failure returns the first step that has failed, or nil, and the remedy for what that step has waited for.
+func (r *Run) Failure() (step *operation.StepRecord, remedy string) {
+	for i, st := range r.Record.Steps {
+		if st.Outcome == operation.Failed || st.Outcome == report.StepRefused {
+			return &st, r.applier.remedies[i]
+		}
+	}
+	return nil, ""
+}
+
+// Awaits reports whether the main lane has yet to complete a step with a name, on any server.
+func (r *Run) Awaits(step string) bool {
+	return slices.ContainsFunc(r.main.steps[min(r.main.next, len(r.main.steps)):], func(st Step) bool { return st.Name == step })
+}
 
 // Deleting reports whether a rebuild has allowed its copy to delete the data of the target.
 func (r *Run) Deleting() bool { return r.copy.allowed }

@@ -161,13 +161,15 @@ func transcript(t *testing.T, ctl string, all []telling) string {
 			fmt.Fprintf(&text, "\n-------- %s mails: %s\n%s\n", name, human.Summary(x.mail.Summary), x.mail.Text)
 		}
 	}
-	return connectionID.ReplaceAllString(clockTime.ReplaceAllString(text.String(), "2001-09-09 01:47:40"), "$1 77")
+	steady := nextAttempt.ReplaceAllString(clockTime.ReplaceAllString(text.String(), "2001-09-09 01:47:40"), "the next is in 2s")
+	return connectionID.ReplaceAllString(steady, "$1 77")
 }
 
 // These are replaced, so that a change in timing leaves the file as it is.
 var (
 	clockTime    = regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`)
 	connectionID = regexp.MustCompile(`\b(connection|KILL) \d+`)
+	nextAttempt  = regexp.MustCompile(`the next is in [\d.]+m?s`)
 )
 
 func serveView(t *testing.T, v monitor.View) (url string) {

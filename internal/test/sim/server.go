@@ -149,6 +149,11 @@ type server struct {
 	// rescue is the server's rescue mode, and refusedWrites counts the monitors' statements that have failed for it.
 	rescue        topology.Rescue
 	refusedWrites int
+	// refusal is the error number with which the server answers the statements that contain a text; zero for none.
+	refusal struct {
+		statement string
+		code      uint16
+	}
 
 	cutShort  bool      // a batch of statements was, by the end of its session
 	cutFor    *instance // the monitor of which one ended early last that stops replication

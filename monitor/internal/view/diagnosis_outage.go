@@ -97,6 +97,7 @@ func (v diagnoser) outageCause() (d Diagnosis, explained []FaultView) {
 		r := v.Operations.Running
 		d.Means, d.Command = v.sentence(r.progress()), ""
 		d.Action, d.passes = v.capital(cmp.Or(r.Remedy, "wait until the "+string(r.Kind)+" has ended.")), r.Remedy == ""
+		v.addSetback(&d)
 	case len(minority) > 0:
 		return v.lostMajority(minority[0])
 	case onReplica: // a replica's fault blocks the commits, and a failover would not help
@@ -195,6 +196,7 @@ func (v diagnoser) awaitFailover(d *Diagnosis) {
 		} else if d.Action == "" {
 			d.Action, d.passes = "Wait. If no failover starts, see docs/runbooks/no-failover.md", true
 		}
+		v.addSetback(d)
 		return
 	}
 	d.Code, d.Means = gates[0].Code, v.sentence("no failover starts, because "+human.List(texts, "and"))
@@ -268,6 +270,7 @@ func (v diagnoser) reportedCause() (d Diagnosis, explained []FaultView) {
 	switch {
 	case o.Command != "":
 		v.command(&d, strings.TrimSuffix(o.Remedy, ":"), o.Command)
+	case o.Code == topology.CodeCannotOperate: // its remedy is SQL
 	case !o.Passes && (o.Failed || len(report.Lookup(o.Code).Offers) > 0):
 		d.Action += v.referToHolder("if you need lockstepctl, run it on")
 	}

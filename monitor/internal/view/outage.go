@@ -31,6 +31,7 @@ type OutageFacts struct {
 	TooEarly bool
 	// SwitchoverIn is how soon a restarted primary stops waiting for a replica; zero if it does not.
 	SwitchoverIn time.Duration
+	Setback      Setback
 }
 
 // plannedGap is the time without a primary that a switchover is allowed. It is no outage.
