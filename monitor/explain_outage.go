@@ -31,7 +31,7 @@ func (b *explainer) trackOutage(v *View, s *snapshot.Snapshot) {
 
 // presentOutage describes the outage of a view for the history.
 func (b *explainer) presentOutage(v *View, s *snapshot.Snapshot) runner.Outage {
-	if !view.FactsOf(v).Outage.Ongoing {
+	if !view.FactsOf(v).Outage.Ongoing || view.OnlyIsolated(v) {
 		return runner.Outage{}
 	}
 	o := runner.Outage{Since: view.FactsOf(v).Outage.Since, Undated: view.FactsOf(v).Outage.FromStart}

@@ -89,3 +89,27 @@ func TestLockRuleRenewsTheReadLease(t *testing.T) {
 		require.Equal(t, tc.want, v.readLeaseEnd, name)
 	}
 }
+
+// The old primary stays published on its side, and a follower without the replication status cannot tell that it is fenced.
+func TestLocksGiveNoReadLeaseBesideTheSuccessorOfASplitPair(t *testing.T) {
+	timing, err := locks.Derive(locks.Settings{Interval: time.Second, Timeout: 2 * time.Second})
+	require.NoError(t, err)
+	m, now := sinceBeforeThePublication(lockMemory{timing: timing, servers: make([]LockServer, 2)}), time.Minute
+	servesAfter := func(other sighting) (serves bool) {
+		for range 10 {
+			now += time.Second
+			old := seen("s1", 7, 7, "lockstep", topology.No)
+			old.server.SemiSync = topology.SemiSync{Known: true, PrimaryOn: true, Timeout: 1000 * time.Hour, WaitNoReplica: true,
+				WaitPoint: "AFTER_SYNC"}
+			old.row.Peer, old.row.Idle = locks.PeerDisagrees, 100*time.Millisecond
+			for _, s := range []*sighting{&old, &other} {
+				s.server.SentAt, s.row.SentAt, s.row.DoneAt = now, now, now
+			}
+			v := m.decide([]sighting{old, other}, now)
+			serves = v.Primary == "s1" && readLeaseHolds(v.readLeaseEnd, now)
+		}
+		return serves
+	}
+	require.True(t, servesAfter(seen("s2", 8, 0, "lockstep", topology.Yes)))
+	require.False(t, servesAfter(seen("s2", 8, 8, "lockstep", topology.No)))
+}

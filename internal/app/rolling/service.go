@@ -95,7 +95,8 @@ func (r *Run) withdraw(ctx context.Context, name string, v view) error {
 // relieve lets the monitor use the current server during an outage: in maintenance it can neither be promoted nor
 // acknowledge the commits of a new primary. The server stays drained. A command that fails is repeated after the next tick.
 func (r *Run) relieve(ctx context.Context, v view) {
-	if !r.hold.wanted || v.Outage == nil || v.Tick == r.relievedIn {
+	onlyThisDaemon := v.Outage != nil && v.Outage.Unconfirmed && v.Primary != nil
+	if !r.hold.wanted || v.Outage == nil || onlyThisDaemon || v.Tick == r.relievedIn {
 		return
 	}
 	r.relievedIn = v.Tick

@@ -8,15 +8,16 @@ import (
 
 // experience is what the clients of a monitor's write port have got, and what that monitor has said meanwhile.
 type experience struct {
-	reads, writes streak
+	readAt time.Duration
+	writes streak
 	// since is when each present claim was first made.
 	since map[claim]time.Duration
 }
 
-// streak is a series of requests that have succeeded without a pause.
+// streak is a series of writes that have succeeded without a pause.
 type streak struct{ first, last time.Duration }
 
-// longestPause is the time between two requests of a client that is served.
+// longestPause is the time between two writes of a client that is served.
 func (c *cluster) longestPause() time.Duration { return 2*c.opt.WriteEvery + c.opt.Timeout }
 
 func (s *streak) succeed(c *cluster) {
@@ -55,15 +56,20 @@ func (k *checker) truthful(m *instance, shown monitor.View, interrupted bool) {
 	c, e, t := k.c, &m.experience, m.timing
 	service := shown.Service()
 	// The monitor notices a failure and waits for a lease; its report settles and travels.
-	limit := m.real(3*time.Second+t.WaitTimeout+t.Lease+9*t.Interval+2*t.Timeout) + c.longestPause()
-	from, since := c.w.now-limit, map[claim]time.Duration{}
+	from, since := c.w.now-m.real(3*time.Second+t.WaitTimeout+t.Lease+9*t.Interval+2*t.Timeout), map[claim]time.Duration{}
+	promisesWrites := shown.Standby == nil && shown.Health == monitor.HealthOK || service.Writes == "writes continue"
+	writesFrom := from - c.longestPause()
+	keepsWriting := e.writes.first < writesFrom && c.w.now-e.writes.last < c.longestPause()
 	for _, x := range []struct {
 		claim
 		made, refuted bool
+		// from is since when it must have been made.
+		from time.Duration
 	}{
-		{claimWrites, shown.Standby == nil && shown.Health == monitor.HealthOK || service.Writes == "writes continue", e.writes.last < from},
-		{claimPrimary, service.Offered, e.reads.last < from},
-		{claimCritical, shown.Health == monitor.HealthCritical, e.writes.first < from && c.w.now-e.writes.last < c.longestPause()},
+		{claimWrites, promisesWrites, e.writes.last < writesFrom, writesFrom},
+		{claimWrites, promisesWrites, e.readAt < from, from},
+		{claimPrimary, service.Offered, e.readAt < from, from},
+		{claimCritical, shown.Health == monitor.HealthCritical, keepsWriting, writesFrom},
 	} {
 		if !x.made {
 			continue
@@ -73,12 +79,12 @@ func (k *checker) truthful(m *instance, shown monitor.View, interrupted bool) {
 			since[x.claim] = began
 		}
 		switch k.checks++; {
-		case since[x.claim] >= from || !x.refuted:
+		case since[x.claim] >= x.from || !x.refuted:
 		case x.claim == claimWrites && k.blocksUnprobed(m.port.server):
 			k.excuse(a2NoWriteProbe)
 		default:
 			c.w.fail("A2", "for %v, %s says %s, and its clients last read at %v and wrote at %v: %v",
-				c.w.now-since[x.claim], m.name, x.claim, e.reads.last, e.writes.last, shown.Diagnoses)
+				c.w.now-since[x.claim], m.name, x.claim, e.readAt, e.writes.last, shown.Diagnoses)
 		}
 	}
 	e.since = since

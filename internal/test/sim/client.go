@@ -60,12 +60,22 @@ func (w *write) done(by *server) {
 	w.c.check.acked(w, by)
 }
 
-// client reads and writes from the side of a monitor.
+// client writes from the side of a monitor.
 func (c *cluster) client(i int) {
 	c.w.after(c.opt.WriteEvery/2+time.Duration(c.writes.Int64N(int64(c.opt.WriteEvery))), func() {
 		c.client(i)
-		c.read(i)
 		c.write(i)
+	})
+}
+
+// readEvery does not depend on the writes, so that a quiet cluster has readers too.
+const readEvery = 700 * time.Millisecond
+
+// reader reads from the side of a monitor.
+func (c *cluster) reader(i int) {
+	c.w.after(readEvery, func() {
+		c.reader(i)
+		c.read(i)
 	})
 }
 
@@ -76,7 +86,7 @@ func (c *cluster) read(i int) {
 		return
 	}
 	if s := m.portTarget(); s != nil && s.running() && c.net.open(&m.node, &s.node) && c.net.open(&s.node, &m.node) {
-		m.experience.reads.succeed(c)
+		m.experience.readAt = c.w.now
 		c.check.read(m, s)
 	}
 }

@@ -343,6 +343,7 @@ func newCluster(seed uint64, o Options, keep bool) *cluster {
 		c.monitors = append(c.monitors, nil)
 		c.w.at(time.Duration(i)*100*time.Millisecond, func() { c.start(i) })
 		c.client(i)
+		c.reader(i)
 	}
 	c.check.compare()
 	return c

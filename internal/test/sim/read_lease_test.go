@@ -315,5 +315,25 @@ func TestHoldOfThePrimaryMonitorIsNoOutageElsewhere(t *testing.T) {
 		require.Equal(t, monitor.HealthCritical, leader.View().Health)
 		require.Same(t, s1, other.portTarget())
 		require.Nil(t, other.View().WithReport().Outage)
+
+		c.net.heal()
+		c.pass(time.Minute)
+		for _, r := range leader.History() {
+			require.Nil(t, r.WritesStoppedAt, r.Reason)
+		}
+	})
+}
+
+// Only the replicas' channels renew the lease, for less time than a probe takes.
+func TestRenewalsThatComeTooLateAreAHold(t *testing.T) {
+	t.Parallel()
+	eachLeaseScene(t, func(s leaseScene) {
+		s.command(s.first, monitor.Command{Action: monitor.ActPause})
+		s.net.oneWay = 300 * time.Millisecond
+		for _, r := range s.replicas {
+			s.net.part(s.old.name, r.name, s.forever)
+		}
+		s.w.run(s.w.now + time.Minute)
+		require.False(t, s.beside.View().Service().Offered, "seed %d", s.seed)
 	})
 }

@@ -24,8 +24,10 @@
 //
 // With majority_of_running, servers that are read-only or refuse connections only extend a lease that has not ended, unless they
 // show the pledge. A successor could otherwise have confirmed writes and stopped again. If all other servers refuse connections, the
-// holder may miss probes for i + 5t/4, because the wait of the first way begins again when a replica has restarted.
+// holder may miss probes for i + 5t/4. In that time a server would have to start, be promoted, confirm a write and stop again,
+// and a monitor that does not reach the primary begins the wait of the first way again when a replica has restarted.
 //
 // A holder that cannot see the replication status, such as FromLocks, substitutes the publisher's last use of the primary lock for
-// the first way, provided that it reaches another server too. No wait matches that exactly.
+// the first way, provided that it reaches another server too, which with majority_of_running must be read-only. No wait matches
+// that exactly.
 package follower

@@ -31,7 +31,7 @@ type ReadLease struct {
 	// Limited is false for a primary that is replaced only after the view has expired. The other fields are zero then.
 	Limited bool
 	Until   time.Duration
-	// HeldFrom is from when on clients wait: Until, or later if the process has not named the primary for that long.
+	// HeldFrom is from when on clients wait. It ignores the time before the primary was named, and renewals that came too late.
 	HeldFrom time.Duration
 	// Again asks for an early observation, to renew the lease in time; zero for none.
 	Again time.Duration
@@ -45,6 +45,8 @@ type ReadLeases struct {
 	// server is the primary that has needed a lease of this process since namedAt, and until is the end of that lease.
 	server         string
 	namedAt, until time.Duration
+	// heldFrom is that field of ReadLease.
+	heldFrom time.Duration
 	// unrivalledUntil is how soon a server that has refused connections can have restarted and succeeded that primary.
 	unrivalledUntil time.Duration
 }
@@ -105,10 +107,10 @@ func (r reception) after(replica *topology.Server, c *topology.Replication) rece
 func (l *ReadLeases) Renew(s *Sight, p int, published bool) ReadLease {
 	primary, terms := &s.Servers[p], lockconn.ReadLease(s.Timing)
 	if l.server != primary.Name {
-		l.server, l.namedAt, l.until, l.unrivalledUntil = primary.Name, s.Now, 0, 0
+		l.server, l.namedAt, l.heldFrom, l.until, l.unrivalledUntil = primary.Name, s.Now, s.Now, 0, 0
 	}
 	if s.Mode == election.None || len(s.Servers) == 1 || primary.SemiSync.Weakness() != "" {
-		l.namedAt = s.Now
+		l.namedAt, l.heldFrom = s.Now, s.Now
 		return ReadLease{}
 	}
 	l.until = max(l.until, s.attachedAt(p)+terms.Unreplaced)
@@ -125,8 +127,11 @@ func (l *ReadLeases) Renew(s *Sight, p int, published bool) ReadLease {
 			l.unrivalledUntil = closedAt + terms.Heard
 		}
 	}
-	lease := ReadLease{Limited: true, Until: l.until, HeldFrom: max(l.until, l.namedAt)}
-	endsSoon, endedLongAgo := l.until-s.Now < s.Timing.Interval*5/4, s.Now-lease.HeldFrom > s.Timing.Lease
+	if l.until > s.Now {
+		l.heldFrom = l.until
+	}
+	lease := ReadLease{Limited: true, Until: l.until, HeldFrom: l.heldFrom}
+	endsSoon, endedLongAgo := l.until-s.Now < s.Timing.Interval*5/4, s.Now-max(l.until, l.namedAt) > s.Timing.Lease
 	if endsSoon && !endedLongAgo {
 		lease.Again = min(max((l.until-s.Now)/2, terms.Unreplaced/4), s.Timing.Interval)
 	}
@@ -149,8 +154,10 @@ func (l *ReadLeases) unrevokedUntil(s *Sight, p int) (until time.Duration) {
 		if row := &s.Rows[i]; row.ServerLock.State == locks.Self && neededByOthers {
 			until = max(until, row.SentAt+s.Timing.Lease)
 		}
-		// An account that may not see the replication has to infer that the publisher still hears from the primary.
-		if e := s.Evidence[primary]; sv.Up() && !sv.ReplicationKnown && e.UseKnown {
+		// An account that may not see the replication has to infer that the publisher still hears from the primary. Each side
+		// of a split pair has a publisher.
+		mayBeSuccessor := s.Mode == election.MajorityOfRunning && sv.ReadOnly != topology.Yes
+		if e := s.Evidence[primary]; sv.Up() && !sv.ReplicationKnown && e.UseKnown && !mayBeSuccessor {
 			until = max(until, min(sv.SentAt, e.Use.Sent)+heard)
 		}
 	}

@@ -76,6 +76,9 @@ func FactsOfServer(s *ServerView) *ServerFacts { return &s.facts }
 // SetCommitsWait notes whether a failover has promoted a server that cannot commit yet.
 func SetCommitsWait(r *RunningView, wait bool) { r.commitsWait = wait }
 
+// OnlyIsolated reports whether the outage of a view is only this monitor's lack of a read lease. The cluster may be taking writes.
+func OnlyIsolated(v *View) bool { return v.stop() == isolated }
+
 // IsPrimary reports whether a view names a server as the primary.
 func IsPrimary(v *View, s *ServerView) bool { return v.isPrimary(s) }
 

@@ -17,7 +17,7 @@ type latestPrimary struct {
 	// address is that of the published primary, or else of the only server that has acted as one since; "" for none.
 	// A reload can rename a server.
 	address string
-	// currentUntil is the last instant at which its data is certainly current. lagLimit is negative for none.
+	// currentUntil is the last instant at which its data is certainly current; zero for never. lagLimit is negative for none.
 	currentUntil, lagLimit time.Duration
 	// seenAt is the instant of View.TakenAt.
 	seenAt time.Duration
@@ -66,7 +66,10 @@ func (v *View) readsOf(s *ServerView) replica.Reads {
 		return r
 	}
 	if l := v.latest; l.address != "" && l.address == s.Address && l.lagLimit >= 0 && !v.othersClosed(s) {
-		left := max(l.currentUntil+l.lagLimit-v.now, 0)
+		var left time.Duration
+		if l.currentUntil > 0 {
+			left = max(l.currentUntil+l.lagLimit-v.now, 0)
+		}
 		// A replica that has just been promoted keeps its readers, although its first read lease may take a moment.
 		awaitsFirstLease := v.isPrimary(s) && millis(v.HeldMS) < l.lagLimit
 		r.For, r.Outdated = min(r.For, left), left == 0 && !awaitsFirstLease

@@ -117,7 +117,7 @@ func TestPrimaryThatMayBeReplacedIsReadForTheLagLimit(t *testing.T) {
 		"unpublished":            {cutOff(7*time.Second, serviceLagLimit), 3 * time.Second, false},
 		"unpublished for long":   {cutOff(serviceLagLimit, serviceLagLimit), 0, true},
 		"without a limit":        {cutOff(time.Hour, -1), serviceLease, false},
-		"never seen published":   {lastOf(0, serviceLagLimit, []scene{withdrawn, silent}), 0, true},
+		"never seen published":   {lastOf(0, 2*time.Hour, []scene{withdrawn, silent}), 0, true},
 		"held":                   {split(7 * time.Second), 3 * time.Second, false},
 		"held for long":          {split(serviceLagLimit), 0, true},
 		"before its first lease": {lastOf(0, serviceLagLimit, []scene{firstLease, silent}), 0, false},
