@@ -136,7 +136,7 @@ func TestGrantIsNoticed(t *testing.T) {
 	v := until(t, m, 5*time.Second, "the faults", allOf(hasFault("missing_privilege", "s1"), hasRemedy("missing_privilege", "s2", "s1")))
 	f, _ := faultOf(v, "missing_privilege", "s2")
 	require.Contains(t, f.Text, "SLAVE MONITOR")
-	require.Equal(t, "the same on s1, the primary: it reaches s2 by replication", f.Remedy)
+	require.Regexp(t, "^GRANT .*; -- on s1, the primary: it reaches the others by replication$", f.Remedy)
 	f, _ = faultOf(v, "missing_privilege", "s1")
 	require.True(t, strings.HasPrefix(f.Remedy, "GRANT SLAVE MONITOR ON *.* TO `bare`@`%`; -- on s1, the primary"), f.Remedy)
 	require.Contains(t, serverOf(t, v, "s2").State, "Running")

@@ -126,10 +126,8 @@ func placeGrants(faults []FaultView, servers []topology.Server, primary int) {
 		f := &faults[i]
 		switch at := snapshot.Index(servers, f.Server); {
 		case !lacks(*f) || f.Remedy == "" || at < 0:
-		case f.Server == name:
+		case f.Server == name, f.Remedy == statements: // status may show only the fault of a replica
 			f.Remedy += fmt.Sprintf("; -- on %s, the primary: it reaches the others by replication", name)
-		case f.Remedy == statements:
-			f.Remedy = fmt.Sprintf("the same on %s, the primary: it reaches %s by replication", name, f.Server)
 		default:
 			f.Remedy = accounts.Unlogged(f.Remedy, &servers[at])
 		}

@@ -71,5 +71,5 @@ func (l *life) dialGated(ctx context.Context, network, address string) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return gatedConn{conn.(*net.TCPConn), &l.writersGate}, nil
+	return gatedConn{conn.(*net.TCPConn), &l.writersGate}, nil //nolint:errcheck // the writers use only TCP
 }

@@ -166,7 +166,11 @@ func (p *prober) loginDue(now time.Duration) time.Duration {
 	if p.trials.get().inDoubt() {
 		return now - privilegeCheck
 	}
-	return max(min(now-loginTestInterval, time.Duration(p.unclearAt.Load())), now-restingLoginTestInterval)
+	due := max(min(now-loginTestInterval, time.Duration(p.unclearAt.Load())), now-restingLoginTestInterval)
+	if at := time.Duration(p.f.revokeSeenAt.Load()); at != 0 { // a REVOKE replicates to the possible successors
+		due = max(due, min(at, now-privilegeCheck))
+	}
+	return due
 }
 
 // start sends the first query, which must be harmless to repeat: the server may have closed an idle connection.

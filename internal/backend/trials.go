@@ -94,6 +94,9 @@ func (p *prober) noteLogin(s *session, began time.Duration, locks bool) {
 		t.lacks = slices.Concat(t.lacks, s.lacks)
 	}
 	p.trials.change(func(f findings) findings { return f.after(t) })
+	if p.trials.get().revoked.seen {
+		p.f.revokeSeenAt.Store(int64(began))
+	}
 }
 
 // addAccountFaults adds to a probe what the account lacks, on the lock connection or at a new login.

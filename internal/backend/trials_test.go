@@ -147,3 +147,15 @@ func TestLoginsShowWhoHasMissedAPassword(t *testing.T) {
 	witness.MustExec(t, "SET SESSION sql_log_bin=0", "ALTER USER "+testdb.MonitorUser+" IDENTIFIED BY 'new'")
 	require.Equal(t, []string{"s2"}, denying(privilegeCheck))
 }
+
+func TestRevokeOnOneServerHasTheOthersTried(t *testing.T) {
+	t.Parallel()
+	f := &Fleet{cfg: Config{Operates: true}}
+	primary, replica, now := &prober{f: f}, &prober{f: f}, 2*time.Hour
+	lastLogin := now - 20*time.Second
+	require.Less(t, replica.loginDue(now), lastLogin)
+
+	primary.noteLogin(&session{lacks: []dialect.Grant{{Privilege: "RELOAD"}}}, now, false)
+	require.Greater(t, replica.loginDue(now), lastLogin)
+	require.Less(t, replica.loginDue(now+time.Minute), now+time.Second, "one later login is enough")
+}
