@@ -24,7 +24,8 @@ var monitorFamilies = []family{
 		cluster: func(v *monitor.View, _ bool) []sample {
 			return one(1, v.Monitor.Name, v.Monitor.Majority.Mode.String())
 		}},
-	{name: "lockstep_primary_known", help: "1 if a primary is advertised and its requests have not been held for a lease, 0 if not.", kind: gauge,
+	{name: "lockstep_primary_known", help: "1 if a primary is advertised and its requests have not been held for a lease, 0 if not.",
+		kind:    gauge,
 		cluster: func(v *monitor.View, _ bool) []sample { return yesNo(v.Service().Offered) }},
 	{name: "lockstep_primary_valid_seconds", help: "Time left on the lease of the advertised primary; 0 if there is none.", kind: gauge,
 		cluster: func(v *monitor.View, _ bool) []sample {

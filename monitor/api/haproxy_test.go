@@ -139,7 +139,8 @@ func TestShippedHAProxyFileLeavesAPrimaryWhoseRequestsAreHeld(t *testing.T) {
 	shipped, err := os.ReadFile("../../deploy/haproxy/haproxy.cfg")
 	require.NoError(t, err)
 	writer, unused := testdb.FreeAddr(t), testdb.FreeAddr(t)
-	text := strings.NewReplacer("lockstep-a.example.com:8990", daemon, "lockstep-b.example.com:8990", unused, "cluster=main", "cluster=shop",
+	text := strings.NewReplacer("lockstep-a.example.com:8990", daemon, "lockstep-b.example.com:8990", unused,
+		"cluster=main", "cluster=shop",
 		"db1.example.com:3306", server.Addr().String(), "db2.example.com:3306", unused, "db3.example.com:3306", unused,
 		"127.0.0.1:3307", writer, "127.0.0.1:3308", testdb.FreeAddr(t), "8989", strings.TrimPrefix(testdb.FreeAddr(t), "127.0.0.1:"),
 	).Replace(string(shipped))

@@ -85,7 +85,8 @@ func (a *Acks) poll(ctx context.Context, e *env.Env, in Input) {
 		}
 		a.searching = got.Value.wait == waitsForSearch && a.search.excuses(now, now)
 		if clients, err := strconv.Atoi(a.clients); err == nil {
-			report = &evidence.ClientReport{Clients: clients, Acknowledges: got.Value.acknowledges, Registered: got.Value.registered, FellBack: a.fellBack}
+			report = &evidence.ClientReport{Clients: clients, Acknowledges: got.Value.acknowledges, Registered: got.Value.registered,
+				FellBack: a.fellBack}
 			a.readAt = a.askedAt
 		}
 	}

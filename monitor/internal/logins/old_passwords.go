@@ -166,19 +166,11 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 			continue
 		}
 		ages := c.ages[replica.Name]
-		change, changed := c.ages[source].Changes[link.User]
 		// A secondary may be reloaded after the primary monitor has given the replicas the password.
 		thread, reloaded := c.reloaded[replica.Name]
 		reloaded = reloaded && in.Leads
-		// A thread of MySQL is not recognized in every state.
 		_, wasOld := before[replica.Name]
-		started := max(ages.StartedBy, replica.StartedAt) // a restarted server uses the same ids again
-		older := (ages.Thread == 0 && wasOld) || (ages.Thread != 0 && started < change.After)
-		dated := changed && ages.Thread != 0
-		if ages.Thread != 0 || c.worked[replica.Name].user != link.User {
-			c.worked[replica.Name] = workedLogin{link.User, dated && older, dated && !older}
-		}
-		if !reloaded && (!changed || !older) {
+		if predates := c.dateLogin(replica, source, link.User, wasOld); !reloaded && !predates {
 			onlyChannel := len(replica.Replication) == 1 // otherwise the thread may be that of another one
 			if onlyChannel && c.worked[replica.Name].current && link.User == c.user && c.logins.works(source) {
 				c.current = append(c.current, replica.Name)
@@ -198,6 +190,20 @@ func (c *oldLogins) find(in Input, graph topology.Graph) {
 			Replaceable: works && asked && proof >= c.changedAt[source] && in.Now-proof < proofLasts && (!reloaded || thread != 0),
 		}
 	}
+}
+
+// dateLogin notes with which password a replica has connected, and reports whether that was before the password's last change.
+func (c *oldLogins) dateLogin(replica *topology.Server, source, user string, wasOld bool) bool {
+	ages := c.ages[replica.Name]
+	change, changed := c.ages[source].Changes[user]
+	started := max(ages.StartedBy, replica.StartedAt) // a restarted server uses the same ids again
+	// A thread of MySQL is not recognized in every state.
+	older := (ages.Thread == 0 && wasOld) || (ages.Thread != 0 && started < change.After)
+	dated := changed && ages.Thread != 0
+	if ages.Thread != 0 || c.worked[replica.Name].user != user {
+		c.worked[replica.Name] = workedLogin{user, dated && older, dated && !older}
+	}
+	return changed && older
 }
 
 // mayBeSuperseded reports whether a replica connected before a reload changed the password, and no server shows whether the

@@ -36,7 +36,8 @@ func (v diagnoser) diagnoseIsolation() (Diagnosis, []FaultView) {
 			return d, []FaultView{denial}
 		}
 	}
-	d.Action = "Let the host of this monitor reach " + human.List(silent, "or") + ": repair the network or the firewall, or start the server."
+	d.Action = "Let the host of this monitor reach " + human.List(silent, "or") +
+		": repair the network or the firewall, or start the server."
 	return d, nil
 }
 

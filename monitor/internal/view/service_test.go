@@ -71,6 +71,7 @@ func TestReadsOutliveTheMajority(t *testing.T) {
 			v.Servers[2].Source, v.Servers[2].SemiSync = source, &SemiSyncView{Acknowledges: true}
 		}
 	}
+	drained := primary(func(s *ServerView) { s.State = []string{topology.LabelDrained} })
 	promoted := func(v *View, _ time.Duration) { v.Primary.Name = "s2" }
 	silentWitness := func(v *View, _ time.Duration) {
 		v.Servers[2].Evidence, v.Servers[2].State = topology.TimedOut.String(), []string{topology.LabelWitness}
@@ -90,7 +91,7 @@ func TestReadsOutliveTheMajority(t *testing.T) {
 		"its data is unfit":           {ticks{nil, alone(primary(func(s *ServerView) { s.Unfit = "restored" }))}, false},
 		"it can confirm writes":       {ticks{nil, alone(acknowledgesFor("s1"))}, false},
 		"it has restarted":            {ticks{nil, alone(primary(func(s *ServerView) { s.ReadOnly = new(true) }))}, false},
-		"it is drained":               {ticks{nil, alone(primary(func(s *ServerView) { s.State = []string{topology.LabelDrained} }))}, false},
+		"it is drained":               {ticks{nil, alone(drained)}, false},
 		"a successor was published":   {ticks{{promoted}, alone()}, false},
 		"a successor was seen":        {ticks{nil, alone(rival), alone()}, false},
 		"a replica shows a successor": {ticks{nil, alone(acknowledgesFor("s2"))}, false},
