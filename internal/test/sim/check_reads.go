@@ -32,6 +32,8 @@ func (k *checker) read(m *instance, s *server) {
 			k.excuse(e5Unmanaged)
 		case k.forgedDead(s):
 			k.excuse(e5Forged)
+		case k.c.opt.Strangers && k.turned.from == s: // only then do the monitors not see one another
+			k.excuse(e5Missed)
 		default:
 			k.c.w.fail("E5", "%s lets a client read from %s, which lacks %s; %s confirmed it %v ago",
 				m.name, s.name, w.gtid, writer.name, k.c.w.now-w.ackedAt)

@@ -38,6 +38,7 @@ var (
 
 	e5Unmanaged = exempt("E5", "unmanaged-writable", 0.5, 0.5)
 	e5Forged    = exempt("E5", "forged-reset", 0.75, 0.25)
+	e5Missed    = exempt("E5", "missed-announcement", 1, 1)
 
 	p1NoCopy           = exemptUnprepared("P1", "no-copy", 10.5)
 	p1Unreachable      = exemptUnprepared("P1", "no-reachable-copy", 1.75)

@@ -574,6 +574,7 @@ func (s *server) commit(w *write) {
 func (s *server) write(w *write) {
 	if s.binlogClosed() {
 		s.writeUnlogged()
+		s.c.check.served(w)
 		return
 	}
 	w.gtid = s.nextGTID()
