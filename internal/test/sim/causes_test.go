@@ -30,6 +30,7 @@ func openCauseUnprepared(name string, ceiling float64, explains func(failure) bo
 
 var causes = []cause{
 	openCause("no-proof", 0.25, 0.1, failure.lacksProof),
+	openCause("failed-rebuild", 0.1, 0, failure.failedRebuild),
 	openCause("added-again", 0.1, 0.1, failure.addedAgain),
 	openCause("resumed-in-failover", 0.1, 0.1, failure.resumedInFailover),
 	openCause("abandoned-successor", 0.1, 0.1, failure.abandonedSuccessor),
@@ -46,6 +47,7 @@ var causes = []cause{
 	openCauseUnprepared("fenced-successor", 0.1, failure.fencedSuccessor),
 	openCauseUnprepared("writable-restart", 0.1, failure.writableRestart),
 	openCauseUnprepared("suspect-acknowledgers", 0.1, failure.suspectAcknowledgers),
+	openCauseUnprepared("reopened-restart", 0.1, failure.reopenedRestart),
 	openCause("failed-login-test", 0, 0.1, failure.failedLoginTest),
 }
 
@@ -64,6 +66,28 @@ func (f failure) lacksProof() bool {
 	}
 	s := f.servers[0]
 	return slices.ContainsFunc(s.data.rows, func(w *write) bool { return w.at <= s.started && !w.deposed && !f.published.keeps(w) })
+}
+
+// failedRebuild: an operator's rebuild has ended the server's waiting commits, which the server counts as unacknowledged.
+// The server has kept its data, and has not restarted.
+func (f failure) failedRebuild() bool {
+	if !f.is("L1", saysNotHealed) {
+		return false
+	}
+	s := f.servers[0]
+	return s.noTx > 0 && slices.ContainsFunc(f.c.told, func(t *told) bool {
+		return t.command == "rebuild "+s.name && t.refusal == "" && t.at > s.started
+	})
+}
+
+// reopenedRestart: a primary has restarted writable and without semi-sync, and a monitor has made it writable again as it was.
+func (f failure) reopenedRestart() bool {
+	if !f.is("P4", "which no replica has acknowledged") {
+		return false
+	}
+	s := f.servers[0]
+	startedUnprotected := s.boots > 1 && !s.cnf.readOnly && !s.cnf.semi.primary
+	return startedUnprotected && !s.semi.primary && s.openedAt > s.started && !f.c.opt.State
 }
 
 // addedAgain: a server's removal was taken back, and has left it without a vote or with a stopped IO thread.
@@ -123,6 +147,14 @@ func (f failure) emptyAfterReset() bool {
 
 // unrecordedPromotion: no majority has stored the last promotion, and the monitor that made it no longer leads.
 func (f failure) unrecordedPromotion() bool {
+	if f.is("L1", saysNotHealed) { // the next monitor has returned to the recorded primary, without a failover
+		s := f.servers[0]
+		passedOver := s == f.replaced && s.openedAt > s.started && f.published.openedAt > s.openedAt
+		replacesIt := func(r operation.Record) bool {
+			return r.Kind == operation.Failover && r.From == s.name && r.StartedAt.Sub(epoch) > s.openedAt
+		}
+		return passedOver && len(s.waiting) > 0 && f.c.leader() != nil && !slices.ContainsFunc(f.c.leader().History(), replacesIt)
+	}
 	if !f.is("L1", saysNoPrimary) && !f.is("O2", "for a person's") {
 		return false
 	}
