@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-ha/lockstep/internal/base/members"
 	"github.com/lockstep-ha/lockstep/internal/base/statetable"
+	"github.com/lockstep-ha/lockstep/monitor"
 	"github.com/lockstep-ha/lockstep/monitor/operation"
 )
 
@@ -205,7 +207,13 @@ func (f failure) unnoticedRestart() bool {
 	former := f.servers[1]
 	justRestarted := former.boots > 1 && f.c.w.now-former.started < f.c.opt.timing().Lease
 	return justRestarted && slices.ContainsFunc(f.c.started, func(m *instance) bool {
-		return m.name == former.readLease.by && m.conns[former.index].server.SentAt < m.local(former.started)
+		if m.name != former.readLease.by {
+			return false
+		}
+		viewIsOlder := !m.gone && slices.ContainsFunc(m.View().Servers, func(s monitor.ServerView) bool { // the next probe may be under way
+			return s.Name == former.name && m.real(time.Duration(s.ProbeAgeMS)*time.Millisecond) > f.c.w.now-former.started
+		})
+		return viewIsOlder || m.conns[former.index].server.SentAt < m.local(former.started)
 	})
 }
 

@@ -43,6 +43,9 @@ func (k *checker) blocksUnprobed(s *server) bool {
 	return !k.c.opt.WriteProbe && s != nil && (s.backup != nil || s.jams())
 }
 
+// stuckAfter is how long commits wait beside connected replicas before that is the fault commits_wait, whatever the timing.
+const stuckAfter = 10 * time.Second
+
 type claim string
 
 const (
@@ -58,7 +61,7 @@ func (k *checker) truthful(m *instance, shown monitor.View, interrupted bool) {
 	// The monitor notices a failure and waits for a lease; its report settles and travels.
 	from, since := c.w.now-m.real(3*time.Second+t.WaitTimeout+t.Lease+9*t.Interval+2*t.Timeout), map[claim]time.Duration{}
 	promisesWrites := shown.Standby == nil && shown.Health == monitor.HealthOK || service.Writes == "writes continue"
-	writesFrom := from - c.longestPause()
+	writesFrom := from - c.longestPause() - stuckAfter
 	keepsWriting := e.writes.first < writesFrom && c.w.now-e.writes.last < c.longestPause()
 	for _, x := range []struct {
 		claim
