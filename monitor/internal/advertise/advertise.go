@@ -164,6 +164,13 @@ func (p *Publisher) Promoted(server string, at time.Duration, overtaking bool) {
 	p.memory = memory{current: server, promoted: server, advertisedAt: at, led: true, barredUntil: barredUntil}
 }
 
+// AwaitWithdrawn delays the publication of a promoted server until the read leases on its unpublished predecessor have ended.
+func (p *Publisher) AwaitWithdrawn() {
+	if w := p.reads.leases.Withdrawn(&p.reads.sight); w.Server != p.memory.promoted {
+		p.memory.barredUntil = max(p.memory.barredUntil, w.Until)
+	}
+}
+
 // Resize is called when the servers have changed. previous are the last probes, in the new order.
 func (p *Publisher) Resize(previous []topology.Server, kept func(server string) bool) {
 	if p.memory.current != "" && !kept(p.memory.current) {
